@@ -6,9 +6,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "ack",
-        description = {
-            "Acknowledges that a group has failed over by itself. It needn't wait any more before it does so again."
-        })
+        description = {"Acknowledges an automatic failover of a group, which clears its failover cooldown."})
 final class AckCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

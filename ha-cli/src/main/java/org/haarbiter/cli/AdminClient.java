@@ -84,15 +84,13 @@ final class AdminClient {
         }
         if (token != null && !TOKEN.matcher(token).matches()) {
             throw new CliException(
-                    ExitCode.USAGE,
-                    config.tokenFile() + ": must hold one token and nothing else, of 16 to 512 characters");
+                    ExitCode.USAGE, config.tokenFile() + ": must contain exactly one token of 16 to 512 characters");
         }
         for (HostPort master : masters) {
             if (token != null && socketFactory == null && !master.onLoopback()) {
                 throw new CliException(
                         ExitCode.USAGE,
-                        "--token-file: a token isn't sent to " + master
-                                + " in plain text (give --ca, so that HTTPS is used)");
+                        "--token-file: cannot send a token to " + master + " in plain text (give --ca to use HTTPS)");
             }
         }
     }
@@ -115,7 +113,7 @@ final class AdminClient {
      */
     private static @Nullable String rejectAgentCertificate(CertificateNames names) {
         return IdentityRules.DEFAULTS.isAnyAgent(names)
-                ? "an agent answers there and no master, with the certificate of " + names + ": nothing was sent"
+                ? "the peer is an agent, not a master (its certificate is for " + names + "): nothing was sent"
                 : null;
     }
 
@@ -144,8 +142,8 @@ final class AdminClient {
         } catch (IOException e) {
             throw new CliException(
                     ExitCode.REJECTED,
-                    "the answer isn't a " + type.getSimpleName() + ": " + describe(e)
-                            + " (is --masters an ha-master's admin address, and of this version?)");
+                    "the response is not a " + type.getSimpleName() + ": " + describe(e)
+                            + " (check that --masters is the admin address of an ha-master of this version)");
         }
     }
 
@@ -154,7 +152,7 @@ final class AdminClient {
         try {
             return new ObjectMapper().writeValueAsString(body);
         } catch (JsonProcessingException e) {
-            throw new CliException(ExitCode.USAGE, "can't be written as JSON: " + e.getOriginalMessage());
+            throw new CliException(ExitCode.USAGE, "cannot serialize as JSON: " + e.getOriginalMessage());
         }
     }
 
@@ -185,8 +183,8 @@ final class AdminClient {
         } catch (IOException e) {
             throw new CliException(
                     ExitCode.REJECTED,
-                    "answer " + response.status() + " isn't an ha-master's: " + firstLine(response.body())
-                            + " (is --masters an ha-master's admin address?)");
+                    "response " + response.status() + " is not from an ha-master: " + firstLine(response.body())
+                            + " (check that --masters is the admin address of an ha-master)");
         }
     }
 
@@ -217,8 +215,8 @@ final class AdminClient {
                         // A retry could execute the command twice.
                         throw new CliException(
                                 ExitCode.INCOMPLETE,
-                                "the command was sent and no answer came: " + e.getMessage()
-                                        + " (see hactl status and hactl log before you repeat it)");
+                                "the command was sent, but no response arrived: " + e.getMessage()
+                                        + " (check hactl status and hactl log before you retry)");
                     }
                     continue;
                 }
@@ -230,9 +228,9 @@ final class AdminClient {
                         if (token != null && !masters.contains(leader)) {
                             throw new CliException(
                                     ExitCode.NO_LEADER,
-                                    master + " names " + leader + " as the leader, which isn't among the masters of"
-                                            + " --masters, HA_MASTERS or hactl.yaml: the token isn't sent there (name"
-                                            + " all masters' admin addresses as they themselves do)",
+                                    master + " reports " + leader + " as the leader, which is not listed in"
+                                            + " --masters, HA_MASTERS or hactl.yaml, so the token is not sent there (list"
+                                            + " all admin addresses exactly as the masters advertise them)",
                                     response.body());
                         }
                         pending.addFirst(leader);
@@ -251,7 +249,7 @@ final class AdminClient {
                 throw new CliException(
                         ExitCode.UNREACHABLE,
                         "no master can be reached: " + String.join("; ", failures)
-                                + " (is ha-master running there? the databases go on without it; see --masters)");
+                                + " (check --masters and that ha-master is running; the databases keep running without it)");
             }
             if (elapsedMillis(start) + RETRY_DELAY_MILLIS >= graceMillis) {
                 ErrorView error = parseError(noLeaderResponse);
@@ -262,7 +260,7 @@ final class AdminClient {
                                         : "the leader " + error.leader()
                                                 + (responded.contains(parseLeader(error.leader()))
                                                         ? " responds, but is not acting as the leader"
-                                                        : " can't be reached"))
+                                                        : " cannot be reached"))
                                 + (failures.isEmpty() ? "" : "; " + String.join("; ", failures)),
                         noLeaderResponse.body());
             }
@@ -328,20 +326,20 @@ final class AdminClient {
                                 new String(plain.readNBytes(MAX_RESPONSE_BYTES), StandardCharsets.UTF_8)));
             }
         } catch (ConnectException e) {
-            throw new RequestFailedException(master + " refuses connections", false);
+            throw new RequestFailedException(master + ": connection refused", false);
         } catch (SocketTimeoutException e) {
             throw new RequestFailedException(
-                    master + (sent ? " gave no answer within " + remainingMillis + " ms" : " doesn't answer"), sent);
+                    master + (sent ? " did not respond within " + remainingMillis + " ms" : " does not respond"), sent);
         } catch (SSLException e) {
             throw new RequestFailedException(
                     master + ": TLS: " + e.getMessage()
-                            + " (is its admin port encrypted, of the authority in --ca, and named in its certificate? does"
-                            + " it trust --cert?)",
+                            + " (check that its admin port uses TLS, that its certificate is issued by the CA in --ca and contains this address, and that"
+                            + " it trusts --cert)",
                     sent);
         } catch (IOException e) {
             throw new RequestFailedException(
                     master + ": " + e.getMessage()
-                            + (socketFactory == null ? " (where its admin port is encrypted, give --ca)" : ""),
+                            + (socketFactory == null ? " (if its admin port uses TLS, give --ca)" : ""),
                     sent);
         }
     }
@@ -350,7 +348,7 @@ final class AdminClient {
         try {
             return HostPort.parse(text);
         } catch (IllegalArgumentException e) {
-            throw new CliException(ExitCode.REJECTED, "a master names a leader that can't be asked: " + e.getMessage());
+            throw new CliException(ExitCode.REJECTED, "a master reported an invalid leader address: " + e.getMessage());
         }
     }
 

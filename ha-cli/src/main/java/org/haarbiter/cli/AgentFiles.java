@@ -40,8 +40,7 @@ final class AgentFiles {
                 if (Files.exists(path)) {
                     throw new CliException(
                             ExitCode.USAGE,
-                            "--agents: " + path
-                                    + " is there already (must be a directory without it; nothing was written)");
+                            "--agents: " + path + " already exists (choose another directory; nothing was written)");
                 }
                 files.add(new AgentFile(
                         group.name(), path, render(group, server, member, agentNumber, masters, profile, site)));
@@ -55,7 +54,8 @@ final class AgentFiles {
         if (!NameSyntax.NAME.matcher(name).matches()) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "--agents: " + server + " can't be a member's name (write this agent's settings by hand, after"
+                    "--agents: " + server
+                            + " is not a valid member name (write this agent's settings manually, based on"
                             + " conf/ha-agent-redis.yaml)");
         }
         return name;
@@ -74,13 +74,13 @@ final class AgentFiles {
         String stateDirectory =
                 "/var/lib/ha-arbiter/agent" + (agentNumber == 1 ? "" : "/" + group.name() + "-" + member);
         return """
-                # Written by hactl import sentinel. Every key there is: docs/configuration.md.
+                # Written by hactl import sentinel. For all settings, see docs/configuration.md.
 
                 group: %s
                 member: %s
-                site: %s                     # the data centre: change it where there is more than one
+                site: %s                     # the data centre: change it if there is more than one
                 address: %s
-                agent-address: %s   # where the agents of the group's other members reach this one
+                agent-address: %s   # where the group's other agents connect to this one
 
                 masters: %s
                 state-directory: %s
@@ -90,7 +90,7 @@ final class AgentFiles {
                 engine: redis
                 server:
                   credentials-file: /etc/ha-arbiter/agent-credentials.yaml   # 'user:' and 'password:', readable by its owner only
-                  # socket: /run/redis/redis-server.sock   # its 'unixsocket': the process is found by it
+                  # socket: /run/redis/redis-server.sock   # Redis 'unixsocket', used to find the server process
                 """.formatted(
                         ImportedGroup.quoted(group.name()),
                         ImportedGroup.quoted(member),
@@ -133,8 +133,8 @@ final class AgentFiles {
             } catch (IOException e) {
                 throw new CliException(
                         ExitCode.USAGE,
-                        "--agents: " + file.path() + " can't be written: " + e
-                                + (written.isEmpty() ? "" : "; written were " + String.join(", ", written)));
+                        "--agents: " + file.path() + " cannot be written: " + e
+                                + (written.isEmpty() ? "" : "; already written: " + String.join(", ", written)));
             }
             written.add(file.path().toString());
         }

@@ -17,13 +17,13 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "apply",
         description = {
-            "Carries out a plan that hactl plan -o json or yaml has written. Refused where the group has switched since, or where its"
-                    + " candidate can't take over any more."
+            "Executes a plan written by hactl plan -o json or yaml. Rejected if the group has switched since, or if the"
+                    + " candidate is no longer eligible."
         })
 final class ApplyCommand extends AwaitSwitchCommand {
     private static final long MAX_BYTES = 1 << 20;
 
-    @Parameters(paramLabel = "PLAN-FILE", description = "The plan.")
+    @Parameters(paramLabel = "PLAN-FILE", description = "The plan file.")
     private @Nullable Path file;
 
     @Override
@@ -39,8 +39,8 @@ final class ApplyCommand extends AwaitSwitchCommand {
             throw invalidPlan("epoch: " + plan.get("epoch") + " (must be the group's epoch when it was planned)");
         }
         if (!Boolean.TRUE.equals(plan.get("accepted"))) {
-            throw invalidPlan("the planned " + kind + " would have been refused then: " + plan.get("message")
-                    + " (make a new plan)");
+            throw invalidPlan("the planned " + kind + " was not accepted at planning time: " + plan.get("message")
+                    + " (create a new plan)");
         }
         String group = requireText(plan, "group");
         AdminCommand command = kind.equals("failover")
@@ -52,7 +52,7 @@ final class ApplyCommand extends AwaitSwitchCommand {
     private Map<?, ?> readPlan() throws CliException {
         Path path = file;
         if (path == null) {
-            throw new CliException(ExitCode.USAGE, "which plan?");
+            throw new CliException(ExitCode.USAGE, "missing PLAN-FILE");
         }
         try {
             if (Files.size(path) > MAX_BYTES) {
@@ -64,9 +64,9 @@ final class ApplyCommand extends AwaitSwitchCommand {
             if (parsed instanceof Map<?, ?> plan) {
                 return plan;
             }
-            throw invalidPlan("it holds no mapping");
+            throw invalidPlan("not a YAML mapping");
         } catch (IOException | YamlEngineException e) {
-            throw invalidPlan(e instanceof IOException ? "can't be read: " + e : String.valueOf(e.getMessage()));
+            throw invalidPlan(e instanceof IOException ? "cannot be read: " + e : String.valueOf(e.getMessage()));
         }
     }
 
@@ -79,6 +79,6 @@ final class ApplyCommand extends AwaitSwitchCommand {
 
     private CliException invalidPlan(String problem) {
         return new CliException(
-                ExitCode.USAGE, file + ": " + problem + " (must be a plan of hactl plan -o yaml or json)");
+                ExitCode.USAGE, file + ": " + problem + " (must be a plan written by hactl plan -o yaml or json)");
     }
 }

@@ -62,7 +62,7 @@ abstract class ArbiterCommand extends HactlCommand {
                 throw e;
             }
             String body = client.get(path + (path.indexOf('?') < 0 ? "?" : "&") + "local=true");
-            hactl().context().err().println("hactl: " + e.getMessage() + "; this is what one master knows");
+            hactl().context().err().println("hactl: " + e.getMessage() + "; showing one master's local view");
             return new FetchResult(body, e.exitCode());
         }
     }
@@ -84,15 +84,15 @@ abstract class ArbiterCommand extends HactlCommand {
         CliEnvironment context = hactl().context();
         if (!context.terminal()) {
             throw new CliException(
-                    ExitCode.USAGE, question + " There is no terminal to ask on: add --yes if that is meant.");
+                    ExitCode.USAGE, question + " Cannot prompt without a terminal: add --yes to confirm.");
         }
-        context.err().print(question + " Type " + expected + " to go on: ");
+        context.err().print(question + " Type " + expected + " to continue: ");
         context.err().flush();
         String line;
         try {
             line = context.in().readLine();
         } catch (IOException e) {
-            throw new CliException(ExitCode.USAGE, "the answer can't be read: " + e.getMessage());
+            throw new CliException(ExitCode.USAGE, "cannot read the confirmation: " + e.getMessage());
         }
         if (line == null || !line.strip().equals(expected)) {
             throw new CliException(ExitCode.USAGE, "not confirmed; nothing was done");

@@ -22,14 +22,14 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
             negatable = true,
             defaultValue = "true",
             fallbackValue = "true",
-            description = "Wait until the switch is complete and DNS shows it (the default).")
+            description = "Wait until the switch is complete and DNS is updated (the default).")
     private boolean wait;
 
     @Option(
             names = "--wait-limit",
             paramLabel = "SECONDS",
             defaultValue = "30",
-            description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
+            description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
     private int waitTimeoutSeconds;
 
     /**
@@ -92,14 +92,14 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
                         promoted
-                                ? view.primary() + " takes writes, but DNS doesn't show it everywhere yet: "
+                                ? view.primary() + " is writable, but not all DNS servers are updated yet: "
                                         + view.dns().detail() + " (hactl group show " + group + ")"
                                 : "accepted, but not complete after " + waitTimeoutSeconds + " s: "
                                         + (view.phaseDetail().isEmpty() ? view.phase() : view.phaseDetail())
                                         + " (hactl why "
                                         + group + ")");
             }
-            sleep(POLL_MILLIS, "the switch goes on (hactl why " + group + ")");
+            sleep(POLL_MILLIS, "the switch continues (hactl why " + group + ")");
             view = fetchGroup(client, group);
         }
         if (view.epoch() < epoch) {
@@ -111,7 +111,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
         if (!isExpectedPrimary.test(view.primary())) {
             throw new CliException(
                     ExitCode.REJECTED,
-                    "the switch ended otherwise: " + view.primary() + " is the primary"
+                    "the switch did not end as requested: " + view.primary() + " is the primary"
                             + (outageSummary.isEmpty() ? "" : " after " + outageSummary)
                             + (switchView == null || switchView.events().isEmpty()
                                     ? ""
@@ -123,8 +123,8 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
             if (!outageSummary.isEmpty()) {
                 out().println(outageSummary);
             }
-            out().println(view.primary() + " takes writes under epoch " + view.epoch()
-                    + (view.dns().state().equals("served") ? "; every DNS server shows it" : ""));
+            out().println(view.primary() + " is writable at epoch " + view.epoch()
+                    + (view.dns().state().equals("served") ? "; all DNS servers are updated" : ""));
             if (switchView != null && !switchView.safety().proof().isEmpty()) {
                 out().println(switchView.safety().proof());
             }
@@ -148,7 +148,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                 .filter(e -> e.kind().equals("preparation-aborted") || e.kind().equals("drill-aborted"))
                 .map(EventView::message)
                 .findFirst()
-                .orElse("given up before it began (hactl log " + group + ")");
+                .orElse("aborted before it started (hactl log " + group + ")");
     }
 
     private static boolean isComplete(GroupView view, long epoch) {

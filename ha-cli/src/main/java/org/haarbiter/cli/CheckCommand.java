@@ -52,8 +52,8 @@ final class CheckCommand extends ArbiterCommand {
             names = "--agent",
             paramLabel = "FILE",
             description =
-                    "An agent's settings, on its host: the server's settings, the account's privileges with the statement"
-                            + " that grants what is missing, disk, ports, masters, certificates. Needs ha-agent there.")
+                    "The settings file of an agent on this host. Checks the server's settings, the account's privileges (with the statement"
+                            + " that grants missing ones), disk, ports, masters and certificates. Requires ha-agent on this host.")
     private @Nullable Path agentConfig;
 
     /** The paths to search for ha-agent. In a checkout it is next to hactl, whose launcher sets the home directory. */
@@ -150,7 +150,7 @@ final class CheckCommand extends ArbiterCommand {
     int runWithoutMasters() throws CliException {
         Path settings = agentConfig;
         if (settings == null || group != null) {
-            throw new CliException(ExitCode.USAGE, "--agent checks this host (not with GROUP)");
+            throw new CliException(ExitCode.USAGE, "--agent checks this host and cannot be combined with GROUP");
         }
         Path program = agentPaths().stream()
                 .filter(Files::isExecutable)
@@ -159,7 +159,7 @@ final class CheckCommand extends ArbiterCommand {
                         () -> new CliException(
                                 ExitCode.USAGE,
                                 "--agent: there is no " + AGENT_PATHS.get(0)
-                                        + " (install ha-arbiter-agent here, or run 'ha-agent check --config FILE' where it is)"));
+                                        + " (install ha-arbiter-agent here, or run 'ha-agent check --config FILE' on the agent's host)"));
         try {
             int code = new ProcessBuilder(program.toString(), "check", "--config", settings.toString())
                     .inheritIO()
@@ -170,7 +170,7 @@ final class CheckCommand extends ArbiterCommand {
                 default -> ExitCode.REJECTED;
             };
         } catch (IOException e) {
-            throw new CliException(ExitCode.REJECTED, program + " can't be started: " + e.getMessage());
+            throw new CliException(ExitCode.REJECTED, program + " cannot be started: " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new CliException(ExitCode.INCOMPLETE, "interrupted");

@@ -13,26 +13,26 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "class",
         description = {
-            "Traffic classes: clients of a group with a DNS name of their own, and a rule for which members it leads to. hactl"
-                    + " group show lists a group's."
+            "Manages traffic classes. A class gives some clients of a group their own DNS name, with a rule for which members it resolves to. hactl"
+                    + " group show lists a group's classes."
         },
         subcommands = {ClassCommand.Set.class, ClassCommand.Remove.class})
 final class ClassCommand extends ParentCommand {
 
     ClassCommand() {
-        super("which one? hactl class set GROUP NAME, or hactl class remove GROUP NAME");
+        super("missing subcommand: hactl class set GROUP NAME, or hactl class remove GROUP NAME");
     }
 
-    private static final String NAME = "The class, and its name in the DNS, relative to the zone.";
+    private static final String NAME = "The class name, which is also its DNS name relative to the zone.";
 
     /** The rule for which members the name resolves to. Picocli ensures that exactly one option is given. */
     static final class Rule {
         @Option(
                 names = "--follow",
-                paramLabel = "WORD",
+                paramLabel = "MODE",
                 description = {
-                    "primary: the name leads to whoever takes writes. replicas: to the healthy replicas to which no class is pinned, and"
-                            + " where there is none to the primary."
+                    "primary: the name resolves to the primary. replicas: it resolves to the healthy replicas that no class is pinned to, or"
+                            + " to the primary if there are none."
                 })
         private @Nullable String follow;
 
@@ -41,7 +41,7 @@ final class ClassCommand extends ParentCommand {
                 paramLabel = "MEMBER,...",
                 split = ",",
                 description = {
-                    "The name leads to those of these members that are well. The group's read name leads there no more."
+                    "The name resolves to the healthy members in this list. They are removed from the group's read name."
                 })
         private @Nullable List<String> pins;
     }
@@ -49,8 +49,8 @@ final class ClassCommand extends ParentCommand {
     @Command(
             name = "set",
             description = {
-                "Says where the name of a traffic class leads. A member to which one is pinned can still be promoted, unless its"
-                        + " agent's settings say electable: false."
+                "Sets which members the name of a traffic class resolves to. A pinned member can still be promoted, unless its"
+                        + " agent's settings have electable: false."
             })
     static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -64,11 +64,11 @@ final class ClassCommand extends ParentCommand {
 
         @Option(
                 names = "--fallback",
-                paramLabel = "WORD",
+                paramLabel = "POLICY",
                 description = {
-                    "With --pin, while none of the members is well. none (if not given): the name stays, so that its clients wait and hurt"
-                            + " nobody else. replicas: it leads to healthy replicas to which no class is pinned. any: to those, and where"
-                            + " there is none, to the primary."
+                    "With --pin, what to do while no pinned member is healthy. none (default): keep the records, so that the class's clients wait and do not affect"
+                            + " others. replicas: resolve to healthy replicas that no class is pinned to. any: like replicas, or"
+                            + " to the primary if there are none."
                 })
         private @Nullable String fallback;
 
@@ -76,9 +76,7 @@ final class ClassCommand extends ParentCommand {
         int run(AdminClient client) throws CliException {
             List<String> pins = rule.pins == null ? new ArrayList<>() : rule.pins;
             if (rule.follow != null && fallback != null) {
-                throw new CliException(
-                        ExitCode.USAGE,
-                        "--fallback: " + fallback + " (only with --pin: what else could it fall back from?)");
+                throw new CliException(ExitCode.USAGE, "--fallback: " + fallback + " (only valid with --pin)");
             }
             TrafficClassSpec spec = new TrafficClassSpec(
                     name,
@@ -90,7 +88,7 @@ final class ClassCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "remove", description = "Ends a traffic class: its name goes from the DNS.")
+    @Command(name = "remove", description = "Removes a traffic class and its DNS records.")
     static final class Remove extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";

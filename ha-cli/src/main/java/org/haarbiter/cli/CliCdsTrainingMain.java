@@ -92,7 +92,7 @@ final class CliCdsTrainingMain {
             case "/v1/groups/g" -> GroupView.class;
             case "/v1/groups/g/why" -> WhyView.class;
             case "/v1/log" -> AuditLogView.class;
-            default -> throw new IllegalArgumentException("the built-in answer has no view for " + path);
+            default -> throw new IllegalArgumentException("the canned response has no view for " + path);
         };
     }
 

@@ -64,7 +64,7 @@ record ClientConfig(
         if (defaults.masters().isEmpty() && fileConfigs.size() == 1) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "it isn't said where the masters are: give --masters HOST:PORT,... (their admin addresses), set"
+                    "no masters are configured: give --masters HOST:PORT,... (their admin addresses), set"
                             + " HA_MASTERS, or write 'masters: [\"HOST:PORT\"]' to "
                             + context.settingsFiles().get(0));
         }
@@ -87,13 +87,12 @@ record ClientConfig(
                 firstConfigured(options.key(), environment.get("HA_KEY"), key),
                 firstConfigured(options.tokenFile(), environment.get("HA_TOKEN_FILE"), tokenFile));
         if ((config.certificate() == null) != (config.key() == null)) {
-            throw new CliException(
-                    ExitCode.USAGE, "--cert and --key: one of them is missing (must be given both or neither)");
+            throw new CliException(ExitCode.USAGE, "--cert and --key: one of them is missing (give both or neither)");
         }
         if (config.certificate() != null && config.ca() == null) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "--cert: given without --ca (must be given with the file of who issues the masters' certificates)");
+                    "--cert: given without --ca (also give the CA that issues the masters' certificates)");
         }
         return config;
     }
@@ -126,7 +125,11 @@ record ClientConfig(
     static SortedMap<String, ClientConfig> from(SettingsSection root) {
         Map<String, SettingsSection> clusters = root.sectionMap("clusters");
         boolean singleCluster = !root.has("clusters") || root.has("masters");
-        root.check(!singleCluster || clusters.isEmpty(), "masters", "given beside clusters", "must be one of both");
+        root.check(
+                !singleCluster || clusters.isEmpty(),
+                "masters",
+                "given together with clusters",
+                "must set only one of them");
         ClientConfig defaults =
                 read(root, singleCluster ? root.hostPorts("masters", 1, 15) : List.of(), plain(List.of()));
         TreeMap<String, ClientConfig> configs = new TreeMap<>(Map.of(UNNAMED, defaults));

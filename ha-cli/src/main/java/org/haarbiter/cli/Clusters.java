@@ -51,7 +51,7 @@ final class Clusters {
                     ExitCode.USAGE,
                     option + ": '" + name + "' (must be one of 'clusters' in hactl.yaml, "
                             + (configs.containsKey(ClientConfig.UNNAMED)
-                                    ? "which has none, or is overruled by --masters or HA_MASTERS"
+                                    ? "which has none, or is overridden by --masters or HA_MASTERS"
                                     : String.join(", ", configs.keySet()))
                             + ")");
         }
@@ -81,7 +81,7 @@ final class Clusters {
             CliException failure = entry.getValue().failure();
             if (entry.getValue().body() == null && failure != null && failure.exitCode() != ExitCode.NOT_FOUND) {
                 String message =
-                        "cluster " + entry.getKey() + " can't be asked for '" + group + "': " + failure.getMessage();
+                        "cluster " + entry.getKey() + " cannot be queried for '" + group + "': " + failure.getMessage();
                 if (adopted.isEmpty()) {
                     throw new CliException(failure.exitCode(), message);
                 }
@@ -95,7 +95,7 @@ final class Clusters {
                     "no group '" + group + "' in any of the clusters " + String.join(", ", configs.keySet()));
         }
         if (owners.size() > 1) {
-            throw ambiguousCluster("several clusters know a group '" + group + "'", owners);
+            throw ambiguousCluster("several clusters have a group '" + group + "'", owners);
         }
         return clientNamed("--cluster", owners.get(0));
     }

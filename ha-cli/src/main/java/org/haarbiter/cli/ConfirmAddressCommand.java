@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
         name = "confirm-address",
         description = {
             "Records the new addresses that members' agents report, so that replicas, DNS records and Sentinel clients use them.",
-            "Shows the old and new addresses, asks, and confirms exactly those. Each group changes all of its addresses or none."
+            "Shows the old and new addresses, prompts, and confirms exactly those. Each group changes all of its addresses or none."
         })
 final class ConfirmAddressCommand extends MutatingCommand {
     /** After this many groups, requests are paced to stay below the admin port's rate limit. */
@@ -49,7 +49,7 @@ final class ConfirmAddressCommand extends MutatingCommand {
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Don't ask.")
+            description = "Do not prompt for confirmation.")
     private boolean yes;
 
     /**

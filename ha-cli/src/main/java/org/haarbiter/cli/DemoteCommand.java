@@ -4,7 +4,9 @@ import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "demote", description = "Lets another member take over from the primary; the arbiter chooses the best.")
+@Command(
+        name = "demote",
+        description = "Switches over from the primary to the best candidate, which the arbiter selects.")
 final class DemoteCommand extends GroupSwitchCommand {
     @Parameters(index = "1", paramLabel = "MEMBER", description = "The member's name.")
     private String member = "";

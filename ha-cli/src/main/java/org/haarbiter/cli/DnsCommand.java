@@ -16,16 +16,16 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "dns",
         description = {
-            "The zone: each authoritative server with what it doesn't show as it should, each name with its addresses, and records that were"
-                    + " set by hand. With a group: its names only."
+            "Shows the zone: each authoritative server with its mismatches, each name with its addresses, and the"
+                    + " static records. With GROUP, shows only that group's names."
         },
         subcommands = {DnsCommand.Diff.class, DnsCommand.Repair.class, DnsCommand.Set.class, DnsCommand.Remove.class})
 final class DnsCommand extends ArbiterCommand {
 
-    private static final String GROUP = "Of this group only.";
+    private static final String GROUP = "Only this group.";
     private static final String NAME = "The name, relative to the zone.";
     private static final String TYPE = "A, AAAA, CNAME, SRV or TXT.";
-    private static final String REGION = "For the clients of this region only, instead of the answer for all others.";
+    private static final String REGION = "Only for clients in this region, overriding the default answer.";
     private static final long POLL_MILLIS = 200;
 
     @Parameters(paramLabel = "GROUP", arity = "0..1", description = GROUP)
@@ -39,10 +39,10 @@ final class DnsCommand extends ArbiterCommand {
     private void print(DnsView view) {
         TablePrinter printer = hactl().printer();
         if (view.zone().isEmpty()) {
-            out().println("These masters keep no DNS (section 'dns' of their settings).");
+            out().println("These masters do not manage DNS (see section 'dns' of their settings).");
             return;
         }
-        out().println(printer.bold("Zone " + view.zone()) + ", kept by " + view.description());
+        out().println(printer.bold("Zone " + view.zone()) + ", managed by " + view.description());
         printServers(view, printer);
         out().println();
         List<List<String>> rows = new ArrayList<>();
@@ -64,7 +64,7 @@ final class DnsCommand extends ArbiterCommand {
                     records.ttlSeconds() + " s",
                     "-",
                     "-",
-                    "by hand" + (records.region().isEmpty() ? "" : ", region " + records.region())));
+                    "static" + (records.region().isEmpty() ? "" : ", region " + records.region())));
         }
         out().print(printer.table(List.of("NAME", "HOLDS", "TTL", "GROUP", "EPOCH", "STATE"), rows));
     }
@@ -82,8 +82,8 @@ final class DnsCommand extends ArbiterCommand {
         errorsByServer.forEach((server, messages) -> {
             out().println("  " + server + "  "
                     + (messages.isEmpty()
-                            ? "shows everything as it should be"
-                            : printer.problem("is wrong for " + messages.size() + " of "
+                            ? "all records match"
+                            : printer.problem("does not match for " + messages.size() + " of "
                                     + view.groups().size() + " groups")));
             messages.forEach(message -> out().println("    ! " + message));
         });
@@ -109,7 +109,7 @@ final class DnsCommand extends ArbiterCommand {
                     lines.add(group.group() + "  " + server.server() + "  unreachable: " + server.detail());
                 }
                 for (DnsNamesView.Difference difference : server.differences()) {
-                    lines.add(group.group() + "  " + server.server() + "  " + difference.name() + "  wanted: "
+                    lines.add(group.group() + "  " + server.server() + "  " + difference.name() + "  desired: "
                             + difference.desired() + "  served: " + difference.served());
                 }
             }
@@ -123,8 +123,8 @@ final class DnsCommand extends ArbiterCommand {
     @Command(
             name = "diff",
             description = {
-                "Asks every authoritative server now, and prints what it serves beside what is wanted, a line for each name that differs."
-                        + " Ends with 1 where one does, or where a server can't be asked."
+                "Queries every authoritative server now, and prints the desired and served records of each name that differs."
+                        + " Exits with 1 if a name differs or a server is unreachable."
             })
     static final class Diff extends ArbiterCommand {
         @Parameters(paramLabel = "GROUP", arity = "0..1", description = GROUP)
@@ -148,14 +148,14 @@ final class DnsCommand extends ArbiterCommand {
     @Command(
             name = "repair",
             description = {
-                "Sends the names of all groups to the DNS again, whatever it showed last, and waits until every server serves them."
+                "Republishes the DNS records of all groups, regardless of the last read-back, and waits until every server serves them."
                         + " If the zone holds newer epochs than the log, as after a restore of the masters, it first raises the log's epochs."
             })
     static final class Repair extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", arity = "0..1", description = GROUP)
         private @Nullable String group;
 
-        @Option(names = "--wait", paramLabel = "SECONDS", description = "How long to wait for that (if not given: 30).")
+        @Option(names = "--wait", paramLabel = "SECONDS", description = "The maximum time to wait (default: 30).")
         private int waitSeconds = 30;
 
         @Override
@@ -170,7 +170,7 @@ final class DnsCommand extends ArbiterCommand {
                 if (System.nanoTime() - deadline > 0) {
                     throw new CliException(
                             ExitCode.INCOMPLETE,
-                            "sent, and not served everywhere within " + waitSeconds + " s:\n"
+                            "published, but not served by every server within " + waitSeconds + " s:\n"
                                     + String.join("\n", remaining));
                 }
                 sleep(POLL_MILLIS, result.message());
@@ -191,8 +191,8 @@ final class DnsCommand extends ArbiterCommand {
     @Command(
             name = "set",
             description = {
-                "Puts records into the zone that the masters serve themselves, instead of those that the name has of this type. Records of"
-                        + " groups and of traffic classes come by themselves."
+                "Sets static records in the zone of the embedded DNS server, replacing the name's records of this type. Records of"
+                        + " groups and traffic classes are managed automatically."
             })
     static final class Set extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = NAME)
@@ -212,7 +212,7 @@ final class DnsCommand extends ArbiterCommand {
         @Option(
                 names = "--ttl",
                 paramLabel = "SECONDS",
-                description = "For how long resolvers may keep them (if not given: 60).")
+                description = "How long resolvers may cache the records (default: 60).")
         private int ttlSeconds = 60;
 
         @Option(names = "--region", paramLabel = "REGION", description = REGION)
@@ -226,7 +226,7 @@ final class DnsCommand extends ArbiterCommand {
         }
     }
 
-    @Command(name = "remove", description = "Takes records out of the zone that were set by hand.")
+    @Command(name = "remove", description = "Removes static records from the zone.")
     static final class Remove extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = NAME)
         private String name = "";

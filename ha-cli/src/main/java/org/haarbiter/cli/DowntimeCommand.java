@@ -10,8 +10,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "downtime",
         description = {
-            "Says that somebody works on a replica: until then it isn't promoted, the read names don't lead to it, and what is wrong with"
-                    + " it is shown as expected and raises no alert. Given again it changes reason and end."
+            "Marks a replica as under maintenance. During the downtime it is not promoted, it is removed from the read names, and its problems"
+                    + " are shown as expected and raise no alert. Run it again to change the reason and the end time."
         })
 final class DowntimeCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
@@ -28,10 +28,10 @@ final class DowntimeCommand extends MutatingCommand {
         @Option(
                 names = "--for",
                 paramLabel = "DURATION",
-                description = "It ends by itself after so long: 90s, 15m, 12h, 7d.")
+                description = "End automatically after this duration: 90s, 15m, 12h, 7d.")
         private @Nullable String value;
 
-        @Option(names = "--end", description = "The work is done.")
+        @Option(names = "--end", description = "End the downtime now.")
         private boolean end;
     }
 
@@ -44,7 +44,7 @@ final class DowntimeCommand extends MutatingCommand {
         }
         long durationMillis = DurationParser.parseMillis("--for", durationText);
         if (durationMillis == 0) {
-            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be longer than nothing)");
+            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be greater than 0)");
         }
         send(client, new AdminCommand.StartDowntime(group, member, durationMillis, user(), reason()));
         return ExitCode.OK;

@@ -9,8 +9,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "drill",
         description = {
-            "Proves that a group can switch, where its setting 'drills' allows it and nothing is the matter with it: switches it over,"
-                    + " or kills its primary's server, and waits until the group is whole again. Exit code 0: passed."
+            "Tests that a group can switch. The group must be healthy and its 'drills' setting must allow it. Performs a switchover,"
+                    + " or kills the primary's server, and waits until the group has recovered. Exits with 0 if the drill passed."
         })
 final class DrillCommand extends GroupSwitchCommand {
     private static final long POLL_MILLIS = 200;
@@ -18,21 +18,21 @@ final class DrillCommand extends GroupSwitchCommand {
     @Option(
             names = "--kill",
             description = {
-                "Kill the primary's server, as a fault would, and let the arbiter find out. What supervises the server must start it"
-                        + " again. Asks first."
+                "Kill the primary's server to simulate a crash, and let the arbiter detect it. The server's supervisor must restart"
+                        + " it. Prompts for confirmation."
             })
     private boolean kill;
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Don't ask.")
+            description = "Do not prompt for confirmation.")
     private boolean yes;
 
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
         if (kill && !yes) {
-            confirm("The server of the primary of " + group() + " is killed.", group());
+            confirm("The primary server of " + group() + " will be killed.", group());
         }
         long startNanos = System.nanoTime();
         AdminCommand command = kill
@@ -44,7 +44,7 @@ final class DrillCommand extends GroupSwitchCommand {
         }
         awaitRecovered(client, startNanos);
         if (!hactl().isMachineOutput()) {
-            out().println("drill passed: the group was whole again after "
+            out().println("drill passed: the group recovered after "
                     + TablePrinter.duration((System.nanoTime() - startNanos) / 1_000_000));
         }
         return code;
@@ -63,11 +63,11 @@ final class DrillCommand extends GroupSwitchCommand {
             if (System.nanoTime() - startNanos >= waitTimeoutSeconds() * 1_000_000_000L) {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
-                        "drill failed: " + view.primary() + " took over, but the group isn't whole again after "
+                        "drill failed: " + view.primary() + " took over, but the group has not recovered after "
                                 + waitTimeoutSeconds() + " s: " + describeUnrecovered(view) + " (hactl why " + group()
                                 + ")");
             }
-            sleep(POLL_MILLIS, "the drill goes on (hactl group show " + group() + ")");
+            sleep(POLL_MILLIS, "the drill continues (hactl group show " + group() + ")");
         }
     }
 
@@ -77,7 +77,7 @@ final class DrillCommand extends GroupSwitchCommand {
                 .filter(member -> !member.name().equals(view.primary()))
                 .map(MemberView::name)
                 .findFirst()
-                .map(name -> name + " doesn't follow yet")
+                .map(name -> name + " is not replicating yet")
                 .orElse(view.phase());
     }
 }

@@ -19,8 +19,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "endpoint",
         description = {
-            "Groups of endpoints: addresses of something that isn't a database, which the masters check, and a DNS name that holds those"
-                    + " that can be used."
+            "Manages endpoint groups. An endpoint group is a set of non-database addresses that the masters health-check, with a DNS name that resolves to the"
+                    + " usable ones."
         },
         subcommands = {
             EndpointCommand.ListAll.class,
@@ -34,14 +34,14 @@ import picocli.CommandLine.Parameters;
         })
 final class EndpointCommand extends ParentCommand {
 
-    private static final String NAME = "The group of endpoints, and its name in the DNS, relative to the zone.";
+    private static final String NAME = "The endpoint group, which is also its DNS name relative to the zone.";
     private static final String ENDPOINT = "The endpoint's name in its group.";
 
     EndpointCommand() {
-        super("which one? hactl endpoint list, show, set, remove, drain, undrain, hold or release");
+        super("missing subcommand: hactl endpoint list, show, set, remove, drain, undrain, hold or release");
     }
 
-    @Command(name = "list", description = "All groups of endpoints, with how many of each are healthy.")
+    @Command(name = "list", description = "Lists all endpoint groups with their number of healthy endpoints.")
     static final class ListAll extends ArbiterCommand {
         @Override
         int run(AdminClient client) throws CliException {
@@ -69,8 +69,7 @@ final class EndpointCommand extends ParentCommand {
                                 : Integer.toString(group.problems().size())));
             }
             if (rows.isEmpty()) {
-                out().println(
-                                "There are no groups of endpoints (hactl endpoint set NAME --file FILE --reason ... makes one).");
+                out().println("No endpoint groups (create one with hactl endpoint set NAME --file FILE --reason ...).");
             } else {
                 out().print(printer.table(List.of("NAME", "HEALTHY", "SERVED", "MODE", "CHECK", "PROBLEMS"), rows));
             }
@@ -80,7 +79,7 @@ final class EndpointCommand extends ParentCommand {
     @Command(
             name = "show",
             description =
-                    "One group: each endpoint, whether clients are sent to it, what each master finds of it, and who shares the traffic.")
+                    "Shows one endpoint group: each endpoint, whether it is in DNS, each master's check result, and the traffic shares.")
     static final class Show extends ArbiterCommand {
         @Parameters(paramLabel = "NAME", description = NAME)
         private String name = "";
@@ -97,8 +96,8 @@ final class EndpointCommand extends ParentCommand {
             out().println(printer.bold("Endpoints " + view.name()) + ", mode " + settings.mode() + ", min-healthy "
                     + settings.minHealthy() + ", TTL " + settings.ttlSeconds() + " s");
             out().println("Check: " + describe(settings.check()) + ", every "
-                    + settings.check().intervalMillis() + " ms for "
-                    + settings.check().timeoutMillis() + " ms at the most, rise "
+                    + settings.check().intervalMillis() + " ms, timeout "
+                    + settings.check().timeoutMillis() + " ms, rise "
                     + settings.check().rise() + ", fall " + settings.check().fall());
             out().println();
             new ProblemPrinter(hactl()).print(view.problems());
@@ -125,7 +124,7 @@ final class EndpointCommand extends ParentCommand {
                 }
                 for (EndpointGroupView.CheckResult checkResult : endpoint.checkResults()) {
                     if (checkResult.result().equals("unhealthy")) {
-                        out().println(endpoint.name() + ", as " + checkResult.master() + " finds it: "
+                        out().println(endpoint.name() + ", as checked by " + checkResult.master() + ": "
                                 + checkResult.detail());
                     }
                 }
@@ -169,8 +168,8 @@ final class EndpointCommand extends ParentCommand {
     @Command(
             name = "set",
             description = {
-                "Says what endpoints a name leads to, and how they are checked, as a file has it (docs/endpoints.md). A group that is there"
-                        + " becomes as the file says; what is known of endpoints that stay is kept."
+                "Creates or updates an endpoint group and its health check from a file (docs/endpoints.md). An existing group"
+                        + " is changed to match the file; endpoints that remain keep their state."
             })
     static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "NAME", description = NAME)
@@ -196,7 +195,7 @@ final class EndpointCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "remove", description = "Forgets a group of endpoints: its name goes from the DNS.")
+    @Command(name = "remove", description = "Removes an endpoint group and its DNS records.")
     static final class Remove extends MutatingCommand {
         @Parameters(paramLabel = "NAME", description = NAME)
         private String name = "";
@@ -234,7 +233,7 @@ final class EndpointCommand extends ParentCommand {
     @Command(
             name = "drain",
             description =
-                    "Takes an endpoint out of the DNS, however healthy it is, until it is undrained. Refused where no other one is healthy.")
+                    "Removes an endpoint from DNS, regardless of its health, until it is undrained. Rejected if no other endpoint is healthy.")
     static final class Drain extends SingleEndpointCommand {
         @Override
         CommandFactory commandFactory() {
@@ -242,7 +241,7 @@ final class EndpointCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "undrain", description = "Ends a drain: the endpoint is in again once it is healthy.")
+    @Command(name = "undrain", description = "Ends a drain: the endpoint returns to DNS once it is healthy.")
     static final class Undrain extends SingleEndpointCommand {
         @Override
         CommandFactory commandFactory() {
@@ -253,14 +252,16 @@ final class EndpointCommand extends ParentCommand {
     @Command(
             name = "hold",
             description =
-                    "Keeps an endpoint in the DNS or out of it, as it is now, whatever the checks find, until it is released.")
+                    "Overrides the health checks: keeps an endpoint in or out of DNS, by default as it is now, until it is released.")
     static final class SetOverride extends SingleEndpointCommand {
         /** The options that force an endpoint into or out of DNS. Without either, its current state is kept. */
         static final class OverrideOptions {
-            @Option(names = "--in", description = "In, even if it is out now.")
+            @Option(names = "--in", description = "Force the endpoint into DNS.")
             private boolean in;
 
-            @Option(names = "--out", description = "Out, even if it is in now. Refused where no other one is healthy.")
+            @Option(
+                    names = "--out",
+                    description = "Force the endpoint out of DNS. Rejected if no other endpoint is healthy.")
             private boolean out;
         }
 
@@ -279,7 +280,7 @@ final class EndpointCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "release", description = "Ends a hold: the checks decide again.")
+    @Command(name = "release", description = "Clears an override, so that the health checks apply again.")
     static final class ClearOverride extends SingleEndpointCommand {
         @Override
         CommandFactory commandFactory() {

@@ -7,9 +7,9 @@ import picocli.CommandLine.Command;
 @Command(
         name = "evacuate",
         description = {
-            "Switches every group whose primary is in a site over to a member elsewhere, as planned, so that nothing is lost: the most"
-                    + " important first, some at a time. Until hactl return nobody in the site becomes a primary while there is"
-                    + " another. Asks first."
+            "Moves all primaries out of a site with lossless switchovers. Groups move in priority order, a few at a time."
+                    + " Until hactl return, a member in the site is promoted only if there is no other"
+                    + " candidate. Prompts for confirmation."
         })
 final class EvacuateCommand extends RelocationCommand {
     @Override
@@ -24,6 +24,6 @@ final class EvacuateCommand extends RelocationCommand {
 
     @Override
     String confirmationPrompt(SiteView view, long movable) {
-        return movable + " group(s) leave site " + site() + ".";
+        return movable + " group(s) will leave site " + site() + ".";
     }
 }

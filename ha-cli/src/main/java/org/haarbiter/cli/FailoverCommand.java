@@ -7,18 +7,18 @@ import picocli.CommandLine.Option;
 @Command(
         name = "failover",
         description = {
-            "Replaces the primary now, as if it were lost, for a person who knows more than the rules: it is fenced at once, and a"
-                    + " replica takes over by the proofs of an automatic failover. Asks first."
+            "Forces a failover now, as if the primary had failed. Use it when you know more than the rules do: the primary is fenced immediately, and a"
+                    + " replica is promoted with the same safety checks as in an automatic failover. Prompts for confirmation."
         })
 final class FailoverCommand extends SwitchToCommand {
     @Option(
             names = "--accept-data-loss",
-            description = "Go on where it can't be proved that no acknowledged write is lost.")
+            description = "Proceed even if it cannot be proved that no acknowledged write is lost.")
     private boolean acceptDataLoss;
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Don't ask.")
+            description = "Do not prompt for confirmation.")
     private boolean yes;
 
     @Override
@@ -28,10 +28,10 @@ final class FailoverCommand extends SwitchToCommand {
         if (!yes) {
             confirm(
                     acceptDataLoss
-                            ? "--accept-data-loss: writes that clients saw acknowledged may be lost for good."
+                            ? "--accept-data-loss: acknowledged writes may be permanently lost."
                             : "The primary of " + group()
-                                    + " is cut off from its clients at once (where it is well, hactl"
-                                    + " switchover " + group() + " --reason ... does it more gently).",
+                                    + " will be fenced immediately (if it is healthy, hactl"
+                                    + " switchover " + group() + " --reason ... is less disruptive).",
                     group());
         }
         return runSwitch(

@@ -7,8 +7,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "fence",
         description = {
-            "Takes a replica out of service: it refuses writes, receives nothing, and is neither a candidate nor in the read names, also"
-                    + " after a restart, until hactl unfence. A primary is refused: let another member take over first."
+            "Takes a replica out of service until hactl unfence, even across restarts. It rejects writes, stops replicating, and is neither a candidate nor in the read"
+                    + " names. A primary cannot be fenced: switch over first."
         })
 final class FenceCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")

@@ -66,10 +66,10 @@ final class FleetStatus {
         List<Problem> problems = new ArrayList<>();
         failures.forEach((name, failure) -> problems.add(Problem.critical(
                         ProblemCode.ARBITER_CLUSTER_UNAVAILABLE,
-                        "No leader of this arbiter cluster answered: " + failure.getMessage() + ". "
+                        "No leader of this arbiter cluster responded: " + failure.getMessage() + ". "
                                 + (statuses.containsKey(name)
-                                        ? "Its groups are shown as one of its masters knows them."
-                                        : "Its groups are missing here."),
+                                        ? "Its groups are shown from one master's local view."
+                                        : "Its groups are not shown."),
                         "Run 'hactl --cluster " + name + " master list', and check its masters.")
                 .withSubject(name)));
         return problems;

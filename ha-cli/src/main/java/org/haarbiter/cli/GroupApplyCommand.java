@@ -16,8 +16,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "apply",
         description = {
-            "Makes groups what files say of them, and says what changes. What a file doesn't say stays, and so do groups that it doesn't"
-                    + " name. All mistakes of all files are reported at once; with any, nothing is changed."
+            "Updates groups to match the files, and prints the changes. Settings and groups that the files omit are left"
+                    + " unchanged. All errors in all files are reported at once; if there are any, nothing is changed."
         })
 final class GroupApplyCommand extends GroupFilesCommand {
     private static final String EXTENSION = ".yaml";
@@ -26,16 +26,16 @@ final class GroupApplyCommand extends GroupFilesCommand {
             names = {"-f", "--file"},
             required = true,
             paramLabel = "FILE",
-            description = "Groups in YAML, or a directory of such files, whose names end with .yaml; may be repeated.")
+            description = "A YAML file of groups, or a directory of such files ending in .yaml; may be repeated.")
     private List<Path> files = List.of();
 
-    @Option(names = "--dry-run", description = "Only say what would change.")
+    @Option(names = "--dry-run", description = "Only show what would change.")
     private boolean dryRun;
 
     @Option(
             names = "--reason",
             paramLabel = "TEXT",
-            description = "Why; it is written into the switch log. Needed unless --dry-run is given.")
+            description = "The reason, recorded in the audit log. Required unless --dry-run is given.")
     private @Nullable String reason;
 
     @Override
@@ -43,7 +43,7 @@ final class GroupApplyCommand extends GroupFilesCommand {
         String reasonText = reason == null ? "" : reason.strip();
         if (!dryRun && reasonText.isEmpty()) {
             throw new CliException(
-                    ExitCode.USAGE, "--reason: missing (must say why, for the switch log; or give --dry-run)");
+                    ExitCode.USAGE, "--reason: missing (must give a reason for the audit log; or give --dry-run)");
         }
         SortedMap<String, GroupSettings> desired;
         try {
@@ -67,11 +67,12 @@ final class GroupApplyCommand extends GroupFilesCommand {
                         .sorted()
                         .forEach(found::add);
             } catch (IOException e) {
-                throw new CliException(ExitCode.USAGE, path + ": can't be listed: " + e);
+                throw new CliException(ExitCode.USAGE, path + ": cannot be listed: " + e);
             }
             if (found.size() == before) {
                 throw new CliException(
-                        ExitCode.USAGE, path + ": no file in it ends with " + EXTENSION + " (must be one at least)");
+                        ExitCode.USAGE,
+                        path + ": no file in it ends with " + EXTENSION + " (must contain at least one)");
             }
         }
         return found;

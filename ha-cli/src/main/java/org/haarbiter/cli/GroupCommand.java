@@ -18,8 +18,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "group",
-        description =
-                "Lists groups, shows one, changes what one or many promise, moves one to another cluster, or forgets one.",
+        description = "Lists and shows groups, changes their policy, moves one to another cluster, or deletes one.",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
@@ -36,7 +35,7 @@ final class GroupCommand extends ParentCommand {
 
     GroupCommand() {
         super(
-                "which one? hactl group list, hactl group show GROUP, hactl group history GROUP, hactl group set GROUP, hactl group apply -f FILE, hactl group edit GROUP, hactl group move GROUP, or"
+                "missing subcommand: hactl group list, hactl group show GROUP, hactl group history GROUP, hactl group set GROUP, hactl group apply -f FILE, hactl group edit GROUP, hactl group move GROUP, or"
                         + " hactl group forget GROUP");
     }
 
@@ -59,7 +58,7 @@ final class GroupCommand extends ParentCommand {
                 group.dns());
     }
 
-    @Command(name = "list", description = "One line a group.")
+    @Command(name = "list", description = "Lists all groups, one per line.")
     static final class ListAll extends ArbiterCommand {
         @Override
         int run(AdminClient client) throws CliException {
@@ -75,7 +74,7 @@ final class GroupCommand extends ParentCommand {
             out().print(table(hactl().printer(), groups));
             for (GroupSummary group : groups) {
                 if (!group.pendingMembers().isEmpty()) {
-                    out().println(group.name() + " is expected, and nothing is heard of the agents of "
+                    out().println(group.name() + " is registered, but no heartbeat was received from the agents of "
                             + String.join(", ", group.pendingMembers())
                             + " (start ha-agent beside these servers; hactl group show "
                             + group.name() + ")");
@@ -87,8 +86,8 @@ final class GroupCommand extends ParentCommand {
     @Command(
             name = "set",
             description = {
-                "Changes what a group promises of acknowledged writes, and when it switches among many. What isn't given stays."
-                        + " The arbiter brings the servers' settings in line."
+                "Changes a group's policy, such as its durability and its priority in a mass failure. Omitted options are left unchanged."
+                        + " The arbiter reconfigures the servers to match."
             })
     static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -114,10 +113,10 @@ final class GroupCommand extends ParentCommand {
     @Command(
             name = "forget",
             description = {
-                "Forgets a group that is gone for good: it leaves hactl status, alerts and the DNS. Stop its servers and their agents first:"
-                        + " as long as agents report, it would be adopted again. Asks first.",
-                "Of a group that isn't adopted yet it takes back what hactl import announced: it is adopted by what its agents report"
-                        + " then."
+                "Deletes a decommissioned group from hactl status, alerts and DNS. Stop its servers and their agents first:"
+                        + " while agents report, the group would be adopted again. Prompts for confirmation.",
+                "For a group that is not adopted yet, cancels the registration made by hactl import; the group is then adopted based on what its agents"
+                        + " report."
             })
     static final class Forget extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -125,7 +124,7 @@ final class GroupCommand extends ParentCommand {
 
         @Option(
                 names = {"-y", "--yes"},
-                description = "Don't ask.")
+                description = "Do not prompt for confirmation.")
         private boolean yes;
 
         @Override
@@ -135,19 +134,19 @@ final class GroupCommand extends ParentCommand {
                     && client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class)
                                     .epoch()
                             > 0) {
-                confirm("The arbiter forgets " + group + " with all its members, and its DNS names go.", group);
+                confirm("The arbiter will delete " + group + " with all its members and DNS records.", group);
             }
             send(client, new AdminCommand.DeleteGroup(group, user(), reason()));
             return ExitCode.OK;
         }
     }
 
-    @Command(name = "show", description = "Everything of one group: members, positions, permission, DNS.")
+    @Command(name = "show", description = "Shows one group in detail: members, positions, lease and DNS.")
     static final class Show extends ArbiterCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
 
-        @Option(names = "--positions", description = "Positions in full.")
+        @Option(names = "--positions", description = "Show full replication positions.")
         private boolean positions;
 
         @Override
@@ -167,8 +166,8 @@ final class GroupCommand extends ParentCommand {
             new ProblemPrinter(hactl).print(view.problems());
             RegistrationView expected = view.registration();
             if (expected != null) {
-                out.println("Expected:        " + expected.engine() + " at " + String.join(", ", expected.members())
-                        + ", to be " + expected.durability() + " (" + expected.actor() + ": " + expected.reason()
+                out.println("Registered:      " + expected.engine() + " at " + String.join(", ", expected.members())
+                        + ", durability " + expected.durability() + " (" + expected.actor() + ": " + expected.reason()
                         + ")");
                 out.println("Missing agents:  "
                         + (expected.pendingMembers().isEmpty()
@@ -183,13 +182,13 @@ final class GroupCommand extends ParentCommand {
             }
             StatusCommand.printScheduled(out, view.name(), view.scheduled());
             if (!view.guarantees().durability().isEmpty()) {
-                out.println("Acknowledgement: " + view.guarantees().ackDescription() + " (wanted: "
+                out.println("Acknowledgement: " + view.guarantees().ackDescription() + " (desired: "
                         + view.guarantees().desiredAcks() + ")");
                 out.println("Without masters: "
                         + (view.guarantees().peers().isEmpty()
                                 ? "the primary would be fenced"
-                                : "the primary goes on while the agents of "
-                                        + String.join(", ", view.guarantees().peers()) + " permit it"));
+                                : "the primary stays writable while the agents of "
+                                        + String.join(", ", view.guarantees().peers()) + " renew its lease"));
                 out.println("Agent lost:      " + view.guarantees().agentLossProtection());
             }
             out.println();
@@ -212,7 +211,7 @@ final class GroupCommand extends ParentCommand {
             if (positions) {
                 out.println();
                 view.members()
-                        .forEach(member -> out.println(member.name() + " holds "
+                        .forEach(member -> out.println(member.name() + " received "
                                 + TablePrinter.orDash(member.replication().received()) + ", applied "
                                 + TablePrinter.orDash(member.replication().applied())));
             }
@@ -233,7 +232,7 @@ final class GroupCommand extends ParentCommand {
                     formatCount(member.replication().transactionsBehind(), unit),
                     formatCount(member.replication().transactionsToApply(), unit),
                     lastSeenMillisAgo == null ? "never" : TablePrinter.duration(lastSeenMillisAgo) + " ago",
-                    leaseMillis != null && leaseMillis > 0 ? "ends in " + TablePrinter.duration(leaseMillis) : "-");
+                    leaseMillis != null && leaseMillis > 0 ? "expires in " + TablePrinter.duration(leaseMillis) : "-");
         }
 
         private static String formatCount(@Nullable Long count, String unit) {

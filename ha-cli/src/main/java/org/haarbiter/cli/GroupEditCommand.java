@@ -16,8 +16,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "edit",
         description = {
-            "Opens what a group promises, and its traffic classes, in an editor ($VISUAL, else $EDITOR, else vi), and makes the group"
-                    + " what was saved."
+            "Opens a group's policy and traffic classes in an editor ($VISUAL, else $EDITOR, else vi), and applies"
+                    + " the saved file."
         })
 final class GroupEditCommand extends GroupFilesCommand {
     private static final String DEFAULT_EDITOR = "vi";
@@ -29,13 +29,13 @@ final class GroupEditCommand extends GroupFilesCommand {
             names = "--reason",
             required = true,
             paramLabel = "TEXT",
-            description = "Why; it is written into the switch log.")
+            description = "The reason, recorded in the audit log.")
     private String reason = "";
 
     @Override
     int run(AdminClient client) throws CliException {
         if (reason.isBlank()) {
-            throw new CliException(ExitCode.USAGE, "--reason: empty (must say why, for the switch log)");
+            throw new CliException(ExitCode.USAGE, "--reason: empty (must give a reason for the audit log)");
         }
         Path file = null;
         boolean keepFile = false;
@@ -49,10 +49,10 @@ final class GroupEditCommand extends GroupFilesCommand {
             keepFile = code != ExitCode.OK;
             return code;
         } catch (IOException e) {
-            throw new CliException(ExitCode.USAGE, "the settings can't be edited: " + e);
+            throw new CliException(ExitCode.USAGE, "cannot edit the settings: " + e);
         } finally {
             if (keepFile) {
-                hactl().context().err().println("hactl: what was saved is kept for hactl group apply -f " + file);
+                hactl().context().err().println("hactl: the edited file is kept for hactl group apply -f " + file);
             } else if (file != null) {
                 delete(file);
             }
@@ -85,7 +85,8 @@ final class GroupEditCommand extends GroupFilesCommand {
                     .waitFor();
             if (code != 0) {
                 throw new CliException(
-                        ExitCode.USAGE, "the editor '" + editor + "' ended with " + code + "; nothing was changed");
+                        ExitCode.USAGE,
+                        "the editor '" + editor + "' exited with code " + code + "; nothing was changed");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -97,7 +98,7 @@ final class GroupEditCommand extends GroupFilesCommand {
         try {
             Files.deleteIfExists(file);
         } catch (IOException e) {
-            hactl().context().err().println("hactl: " + file + " can't be deleted: " + e);
+            hactl().context().err().println("hactl: " + file + " cannot be deleted: " + e);
         }
     }
 }

@@ -73,8 +73,8 @@ final class GroupFile {
                     if (other == null) {
                         groups.put(name, settings);
                     } else {
-                        errors.add(file + ": groups." + name + ": it stands in " + other
-                                + " too (must stand in one file, once)");
+                        errors.add(file + ": groups." + name + ": also defined in " + other
+                                + " (must be defined only once)");
                     }
                 });
             } catch (SettingsException e) {
@@ -176,22 +176,14 @@ final class GroupFile {
     private static TrafficClassSpec trafficClass(String name, SettingsSection section) {
         boolean pinned = section.has("pin");
         if (!pinned) {
-            section.check(
-                    !section.has("fallback"),
-                    "fallback",
-                    section.string("fallback", ""),
-                    "only with pin: what else could it fall back from?");
+            section.check(!section.has("fallback"), "fallback", section.string("fallback", ""), "only valid with pin");
             return new TrafficClassSpec(
                     name,
                     lowerCaseName(section.oneOf("follow", Follow.class)),
                     List.of(),
                     lowerCaseName(Fallback.NONE));
         }
-        section.check(
-                !section.has("follow"),
-                "follow",
-                section.string("follow", ""),
-                "must not stand beside pin: one of both");
+        section.check(!section.has("follow"), "follow", section.string("follow", ""), "must not be combined with pin");
         return new TrafficClassSpec(
                 name,
                 "members",

@@ -90,7 +90,8 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         if (settings == null) {
             throw new CliException(
                     ExitCode.NOT_FOUND,
-                    "group '" + name + "' isn't adopted yet (hactl group show " + name + " says what it waits for)");
+                    "group '" + name + "' is not adopted yet (hactl group show " + name
+                            + " shows what adoption is waiting for)");
         }
         return settings;
     }
@@ -126,7 +127,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
             group.changes().forEach(line -> out().println("  " + line));
         }
         if (!group.rejected().isEmpty()) {
-            out().println("  ! " + printer.problem("refused: " + group.rejected()));
+            out().println("  ! " + printer.problem("rejected: " + group.rejected()));
         }
     }
 
@@ -135,9 +136,10 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         long rejected = groups.stream().filter(g -> !g.rejected().isEmpty()).count();
         out().println(groups.size() + " group(s): " + (changedCount - rejected)
                 + (dryRun ? " would change, " : " changed, ")
-                + (groups.size() - changedCount) + " were so already"
+                + (groups.size() - changedCount) + " unchanged"
                 + (rejected > 0
-                        ? ", " + rejected + " refused (the others stand as they are; mend the file and apply it again)"
+                        ? ", " + rejected
+                                + " rejected (the other changes remain in effect; fix the file and apply it again)"
                         : "")
                 + (dryRun ? "; nothing was changed" : ""));
     }
@@ -146,7 +148,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
         try {
             return new ObjectMapper().writeValueAsString(outcome);
         } catch (JsonProcessingException e) {
-            throw new CliException(ExitCode.USAGE, "can't be written as JSON: " + e.getOriginalMessage());
+            throw new CliException(ExitCode.USAGE, "cannot serialize as JSON: " + e.getOriginalMessage());
         }
     }
 }

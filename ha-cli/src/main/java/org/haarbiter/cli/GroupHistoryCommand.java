@@ -15,7 +15,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "history",
         description =
-                "Who was primary when, under which epoch, and why; the newest first, as far back as the leader's switch"
+                "Shows a group's primaries with their time, epoch and reason, newest first, as far back as the leader's audit"
                         + " log reaches.")
 final class GroupHistoryCommand extends ArbiterCommand {
     private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
@@ -44,7 +44,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
                     Instant.ofEpochMilli(start).atZone(ZoneId.systemDefault()).format(DATE_TIME),
                     switchView.to(),
                     Long.toString(switchView.epoch()),
-                    TablePrinter.duration(Math.max(0, end - start)) + (isCurrent ? " till now" : ""),
+                    TablePrinter.duration(Math.max(0, end - start)) + (isCurrent ? " so far" : ""),
                     switchView.outcome().equals("aborted") ? "stayed" : switchView.kind(),
                     switchView.origin().actor(),
                     switchView.origin().cause()));
@@ -52,12 +52,12 @@ final class GroupHistoryCommand extends ArbiterCommand {
             isCurrent = false;
         }
         if (rows.isEmpty()) {
-            out().println("The switch log names no primary of group '" + log.group() + "'.");
+            out().println("The audit log records no primary of group '" + log.group() + "'.");
             return;
         }
         out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "FOR", "HOW", "BY", "WHY"), rows));
         if (log.hasMore()) {
-            out().println("(there are older ones: hactl log " + log.group() + " --until DURATION)");
+            out().println("(for older entries: hactl log " + log.group() + " --until DURATION)");
         }
     }
 }

@@ -23,10 +23,10 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "move",
         description = {
-            "Moves a group to another of the 'clusters' in hactl.yaml, with its promises and traffic classes. The primary stays, and"
-                    + " goes on taking writes.",
-            "The first run reserves the group there, and says which masters to add to its agents' settings. The second moves it."
-                    + " A run that was interrupted is finished by the next."
+            "Moves a group, with its policy and traffic classes, to another of the 'clusters' in hactl.yaml. The primary does not change and"
+                    + " stays writable.",
+            "The first run reserves the group in the target cluster and prints the masters to add to its agents' settings. The second run moves it."
+                    + " If a run is interrupted, the next one completes it."
         })
 final class GroupMoveCommand extends MutatingCommand {
     private static final long POLL_MILLIS = 100;
@@ -35,7 +35,7 @@ final class GroupMoveCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
-    @Option(names = "--to", required = true, paramLabel = "CLUSTER", description = "The cluster that is to keep it.")
+    @Option(names = "--to", required = true, paramLabel = "CLUSTER", description = "The target cluster.")
     private String to = "";
 
     @Override
@@ -58,7 +58,7 @@ final class GroupMoveCommand extends MutatingCommand {
         boolean released = sources.values().stream().allMatch(view -> view.epoch() == 0);
         GroupView targetView = views.get(to);
         if (released && targetView != null && targetView.epoch() > 0) {
-            printMessage("Cluster " + to + " keeps group " + group + " already.");
+            printMessage("Cluster " + to + " already manages group " + group + ".");
             return ExitCode.OK;
         }
         if (sources.isEmpty()) {
@@ -68,11 +68,11 @@ final class GroupMoveCommand extends MutatingCommand {
             if (sources.values().stream().noneMatch(view -> view.ownerCluster().equals(to))) {
                 throw new CliException(
                         ExitCode.REJECTED,
-                        "refused: group '" + group + "' is adopted nowhere, and wasn't released to " + to
+                        "rejected: group '" + group + "' is not adopted in any cluster, and was not released to " + to
                                 + " (hactl why " + group + ")");
             }
             int code = run(target);
-            printMessage("Traffic classes don't move in a run that was interrupted: set them again (hactl group edit "
+            printMessage("An interrupted move does not transfer traffic classes: set them again (hactl group edit "
                     + group + " --reason ...).");
             return code;
         }
@@ -80,7 +80,7 @@ final class GroupMoveCommand extends MutatingCommand {
         if (sources.size() > 1) {
             throw new CliException(
                     ExitCode.REJECTED,
-                    "refused: a group '" + group + "' is adopted in " + String.join(" and ", sources.keySet())
+                    "rejected: a group '" + group + "' is adopted in " + String.join(" and ", sources.keySet())
                             + " (must be in one)");
         }
         if (!clusters.selected().isEmpty() && !sources.containsKey(clusters.selected())) {
@@ -101,7 +101,7 @@ final class GroupMoveCommand extends MutatingCommand {
         if (settings == null || view.guarantees().positionKind().isEmpty()) {
             throw new CliException(
                     ExitCode.REJECTED,
-                    "refused: the masters of cluster " + from + " are too old for a move (upgrade them)");
+                    "rejected: the masters of cluster " + from + " are too old for a move (upgrade them)");
         }
         AdminCommand release = new AdminCommand.ReleaseGroup(group, to, view.epoch(), user(), reason());
         requireAccepted(plan(source, release), "cluster " + from);
@@ -124,16 +124,16 @@ final class GroupMoveCommand extends MutatingCommand {
             throw new CliException(
                     ExitCode.INCOMPLETE,
                     e.getMessage() + "; cluster " + from
-                            + " may have released the group, and then nobody fails it over until " + to
+                            + " may have released the group, in which case it cannot fail over until " + to
                             + " has adopted it (" + RETRY_HINT
                             + (classes.isEmpty()
                                     ? ""
-                                    : "; then set its traffic classes anew: " + AdminClient.toJson(classes))
+                                    : "; then set its traffic classes again: " + AdminClient.toJson(classes))
                             + ")");
         }
         requireAccepted(releaseResult, "cluster " + from);
-        printMessage("Now take the masters of " + from + " out of its agents' settings, and reload the agents: "
-                + agentAddresses(source));
+        printMessage("Now remove the masters of " + from
+                + " from the settings of the group's agents, and reload the agents: " + agentAddresses(source));
         return setClasses(target, classes);
     }
 
@@ -147,7 +147,7 @@ final class GroupMoveCommand extends MutatingCommand {
                 hactl().context()
                         .err()
                         .println(
-                                "hactl: the group has moved without this traffic class, whose DNS name follows no switch any more: "
+                                "hactl: the group has moved without this traffic class, whose DNS records are no longer updated: "
                                         + AdminClient.toJson(spec) + ": " + e.getMessage());
                 code = ExitCode.INCOMPLETE;
             }
@@ -167,13 +167,13 @@ final class GroupMoveCommand extends MutatingCommand {
             if (System.nanoTime() - deadline > 0) {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
-                        "group '" + group + "' isn't at rest in cluster " + to + " yet: "
+                        "group '" + group + "' is not steady in cluster " + to + " yet: "
                                 + ProblemPrinter.inline(view.problems()));
             }
-            sleep(POLL_MILLIS, "the move goes on");
+            sleep(POLL_MILLIS, "the move continues");
             view = fetchGroup(target);
         }
-        printMessage("Cluster " + to + " keeps group " + group + ": primary " + view.primary() + ", epoch "
+        printMessage("Cluster " + to + " manages group " + group + ": primary " + view.primary() + ", epoch "
                 + view.epoch() + ".");
         return ExitCode.OK;
     }
@@ -184,15 +184,17 @@ final class GroupMoveCommand extends MutatingCommand {
         if (expected != null && !expected.pendingMembers().isEmpty()) {
             throw new CliException(
                     ExitCode.INCOMPLETE,
-                    "group '" + group + "' is reserved in cluster " + to + ", which doesn't hear the agents of "
+                    "group '" + group + "' is reserved in cluster " + to
+                            + ", which has no heartbeat from the agents of "
                             + String.join(", ", expected.pendingMembers()) + " yet. Add " + agentAddresses(target)
-                            + " to 'masters' in their settings, beside the old ones, reload them, and " + RETRY_HINT);
+                            + " to 'masters' in their settings, keep the old entries, reload the agents, and "
+                            + RETRY_HINT);
         }
         AdminCommand takeOver = new AdminCommand.TakeOverGroup(group, false, user(), reason());
         long deadline = deadline();
         CommandResult dryRun = plan(target, takeOver);
         while (!dryRun.accepted() && System.nanoTime() - deadline < 0) {
-            sleep(POLL_MILLIS, "the group hasn't moved");
+            sleep(POLL_MILLIS, "the group has not moved");
             dryRun = plan(target, takeOver);
         }
         requireAccepted(dryRun, "cluster " + to);
@@ -206,7 +208,7 @@ final class GroupMoveCommand extends MutatingCommand {
         if (!sourceDns.sharesZoneWith(targetDns)) {
             throw new CliException(
                     ExitCode.REJECTED,
-                    "refused: clients would lose the group's DNS names: " + describeDns(from, sourceDns) + ", and "
+                    "rejected: clients would lose the group's DNS names: " + describeDns(from, sourceDns) + ", and "
                             + describeDns(to, targetDns)
                             + " (must be the same, with the provider rfc2136 or powerdns-api, or no zone)");
         }
@@ -241,7 +243,7 @@ final class GroupMoveCommand extends MutatingCommand {
 
     private static void requireAccepted(CommandResult result, String cluster) throws CliException {
         if (!result.accepted()) {
-            throw new CliException(ExitCode.REJECTED, "refused: " + cluster + ": " + result.message());
+            throw new CliException(ExitCode.REJECTED, "rejected: " + cluster + ": " + result.message());
         }
     }
 

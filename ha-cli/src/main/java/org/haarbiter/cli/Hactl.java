@@ -27,17 +27,17 @@ import picocli.CommandLine.Spec;
         scope = ScopeType.INHERIT,
         versionProvider = Hactl.Version.class,
         sortOptions = false,
-        description = "Asks and commands the HA Arbiter.",
+        description = "Inspects and controls HA Arbiter.",
         exitCodeListHeading = "%nExit codes:%n",
         exitCodeList = {
-            "0:done",
-            "1:refused by the arbiter, the switch ended in another way than was asked for, or DNS names differ (dns diff)",
-            "2:the command line or the settings are wrong",
-            "3:no master can be reached, or not the Sentinel that is to be read",
-            "4:masters answer, and there is no leader",
+            "0:success",
+            "1:rejected by the arbiter, the switch did not end as requested, or DNS records differ (dns diff)",
+            "2:invalid command line or settings",
+            "3:no master can be reached, or the Sentinel to import from is unreachable",
+            "4:masters respond, but there is no leader",
             "5:no such group, member, master, switch or problem code",
-            "6:sent, and not known to be complete in time",
-            "7:not allowed: the masters don't know who you are, or your role is too low",
+            "6:sent, but completion was not confirmed in time",
+            "7:not allowed: you are not authenticated, or lack the required role",
             "8:hactl check found problems, and the worst is a warning",
             "9:hactl check found a critical problem"
         })
@@ -124,7 +124,8 @@ public final class Hactl implements Runnable {
             names = "--cluster",
             scope = ScopeType.INHERIT,
             paramLabel = "NAME",
-            description = "One of that file's 'clusters'; otherwise $HA_CLUSTER, or the one that has the group.")
+            description =
+                    "One of the 'clusters' in hactl.yaml; otherwise $HA_CLUSTER, or the cluster that owns the group.")
     private @Nullable String cluster;
 
     @Option(
@@ -132,22 +133,22 @@ public final class Hactl implements Runnable {
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
             description =
-                    "Who issues the masters' certificates: HTTPS; otherwise $HA_CA or 'ca' of that file; without it plain"
-                            + " HTTP.")
+                    "The CA that issues the masters' certificates, which enables HTTPS; otherwise $HA_CA or 'ca' in hactl.yaml. Without a CA, plain"
+                            + " HTTP is used.")
     private @Nullable Path ca;
 
     @Option(
             names = "--cert",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
-            description = "Your certificate; otherwise $HA_CERT or 'certificate' of that file.")
+            description = "Your client certificate; otherwise $HA_CERT or 'certificate' in hactl.yaml.")
     private @Nullable Path certificate;
 
     @Option(
             names = "--key",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
-            description = "Its key, readable by you alone; otherwise $HA_KEY or 'key' of that file.")
+            description = "The certificate's key, readable only by you; otherwise $HA_KEY or 'key' in hactl.yaml.")
     private @Nullable Path key;
 
     @Option(
@@ -155,8 +156,7 @@ public final class Hactl implements Runnable {
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
             description =
-                    "What holds your token, readable by you alone; otherwise $HA_TOKEN_FILE or 'token-file' of that"
-                            + " file.")
+                    "The file with your token, readable only by you; otherwise $HA_TOKEN_FILE or 'token-file' in hactl.yaml.")
     private @Nullable Path tokenFile;
 
     @Option(
@@ -164,7 +164,7 @@ public final class Hactl implements Runnable {
             scope = ScopeType.INHERIT,
             paramLabel = "SECONDS",
             defaultValue = "10",
-            description = "The longest to wait for an answer (default: ${DEFAULT-VALUE}).")
+            description = "The maximum time to wait for a response (default: ${DEFAULT-VALUE}).")
     private double timeoutSeconds;
 
     @Option(
@@ -248,7 +248,7 @@ public final class Hactl implements Runnable {
         err.println(commandLine.getColorScheme().errorText(String.valueOf(exception.getMessage())));
         boolean suggested = CommandLine.UnmatchedArgumentException.printSuggestions(exception, err);
         if (command.subcommands().isEmpty()) {
-            err.println("Usage: " + synopsis(command) + "   (" + command.qualifiedName() + " --help tells all)");
+            err.println("Usage: " + synopsis(command) + "   (see " + command.qualifiedName() + " --help)");
         } else if (!suggested) {
             commandLine.usage(err);
         }
@@ -280,7 +280,7 @@ public final class Hactl implements Runnable {
     public void run() {
         CommandSpec commandSpec = spec;
         if (commandSpec != null) {
-            throw new ParameterException(commandSpec.commandLine(), "which command? (see below)");
+            throw new ParameterException(commandSpec.commandLine(), "missing command (see below)");
         }
     }
 

@@ -20,7 +20,7 @@ abstract class HactlCommand implements Callable<Integer> {
     final Hactl hactl() {
         CommandSpec commandSpec = spec;
         if (commandSpec == null) {
-            throw new IllegalStateException("picocli hasn't set the command up");
+            throw new IllegalStateException("picocli has not initialized the command");
         }
         return (Hactl) commandSpec.root().userObject();
     }

@@ -25,26 +25,26 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "import",
-        description = "Takes groups over from somewhere else.",
+        description = "Imports groups from another HA system.",
         subcommands = {ImportCommand.FromSentinel.class})
 final class ImportCommand extends ParentCommand {
 
     ImportCommand() {
-        super("from where? hactl import sentinel HOST:PORT");
+        super("missing subcommand: hactl import sentinel HOST:PORT");
     }
 
     @Command(
             name = "sentinel",
             description = {
-                "Reads the groups of a Redis Sentinel and says what becomes of them here, what is wrong, and how to move over. With"
-                        + " --apply the masters expect them: each is adopted once the agents of all its servers report. Without it"
-                        + " nothing is changed, and no master is needed. The Sentinel is only read in either case."
+                "Reads the groups of a Redis Sentinel and prints their translated settings, problems and migration steps. With"
+                        + " --apply, registers them with the masters: each is adopted once the agents of all its servers report. Without it,"
+                        + " nothing is changed and no master is needed. The Sentinel is never modified."
             })
     static final class FromSentinel extends HactlCommand {
-        @Parameters(paramLabel = "HOST:PORT", description = "A Sentinel; the others are found by it.")
+        @Parameters(paramLabel = "HOST:PORT", description = "Any Sentinel; the others are discovered through it.")
         private String sentinel = "";
 
-        @Option(names = "--apply", description = "Have the masters expect the groups.")
+        @Option(names = "--apply", description = "Register the groups with the masters.")
         private boolean apply;
 
         @Option(
@@ -61,7 +61,7 @@ final class ImportCommand extends ParentCommand {
                 names = "--credentials-file",
                 paramLabel = "FILE",
                 description = {
-                    "'user:' and 'password:' of the Sentinels, readable by its owner only; the user of requirepass is 'default'."
+                    "A file with the Sentinels' 'user:' and 'password:', readable only by its owner; with requirepass, the user is 'default'."
                 })
         private @Nullable Path credentialsFile;
 
@@ -69,13 +69,13 @@ final class ImportCommand extends ParentCommand {
                 names = "--agents",
                 paramLabel = "DIR",
                 description =
-                        "Write the settings of each server's agent to DIR/GROUP/HOST-PORT/ha-agent.yaml; none may be there.")
+                        "Write the settings of each server's agent to DIR/GROUP/HOST-PORT/ha-agent.yaml; the files must not exist yet.")
         private @Nullable Path agentsDirectory;
 
         @Option(
                 names = "--profile",
-                paramLabel = "WORD",
-                description = "With --agents: the masters' timing profile, where it isn't the one that fits best.")
+                paramLabel = "PROFILE",
+                description = "With --agents: the masters' timing profile (default: the closest match).")
         private @Nullable String profile;
 
         @Option(
@@ -88,8 +88,7 @@ final class ImportCommand extends ParentCommand {
         @Option(
                 names = "--reason",
                 paramLabel = "TEXT",
-                description =
-                        "With --apply: why; it is written into the switch log (default: that they were imported).")
+                description = "With --apply: the reason, recorded in the audit log (default: a note about the import).")
         private @Nullable String reason;
 
         @Override
@@ -132,14 +131,14 @@ final class ImportCommand extends ParentCommand {
             } else {
                 written.forEach(file -> out().println("written: " + file));
                 if (!apply) {
-                    out().println("Nothing was changed. --apply announces the groups to the masters.");
+                    out().println("Nothing was changed. --apply registers the groups with the masters.");
                 }
             }
             if (!rejected.isEmpty()) {
                 throw new CliException(
                         ExitCode.REJECTED,
-                        "refused: " + String.join(", ", rejected) + " (" + (groups.size() - rejected.size()) + " of "
-                                + groups.size() + " groups are expected by the masters now)");
+                        "rejected: " + String.join(", ", rejected) + " (" + (groups.size() - rejected.size()) + " of "
+                                + groups.size() + " groups are now registered)");
             }
             return ExitCode.OK;
         }
@@ -164,7 +163,7 @@ final class ImportCommand extends ParentCommand {
                         ExitCode.USAGE, "--site: '" + site + "' (must be letters, digits, '.', '_' or '-')");
             }
             if (reason != null && reason.isBlank()) {
-                throw new CliException(ExitCode.USAGE, "--reason: empty (must say why, for the switch log)");
+                throw new CliException(ExitCode.USAGE, "--reason: empty (must give a reason for the audit log)");
             }
         }
 
@@ -187,14 +186,14 @@ final class ImportCommand extends ParentCommand {
                 if (!known.contains(name)) {
                     throw new CliException(
                             ExitCode.NOT_FOUND,
-                            "--group: the Sentinel " + address + " watches no group '" + name + "' ("
-                                    + (known.isEmpty() ? "it watches none" : "known: " + String.join(", ", known))
+                            "--group: the Sentinel " + address + " monitors no group '" + name + "' ("
+                                    + (known.isEmpty() ? "it monitors none" : "known: " + String.join(", ", known))
                                     + ")");
                 }
             }
             if (known.isEmpty()) {
                 throw new CliException(
-                        ExitCode.NOT_FOUND, "the Sentinel " + address + " watches no group (see SENTINEL MASTERS)");
+                        ExitCode.NOT_FOUND, "the Sentinel " + address + " monitors no group (see SENTINEL MASTERS)");
             }
             return all.stream()
                     .filter(group -> requested.isEmpty() || requested.contains(group.name()))
@@ -224,7 +223,7 @@ final class ImportCommand extends ParentCommand {
                 hactl().context()
                         .err()
                         .println(
-                                "hactl: 'masters' is left empty in the agents' settings, since the masters weren't asked: "
+                                "hactl: 'masters' is left empty in the agents' settings, because the masters could not be queried: "
                                         + e.getMessage());
                 return List.of();
             }
@@ -260,7 +259,7 @@ final class ImportCommand extends ParentCommand {
                     rejected.add(group.name());
                 }
                 if (!hactl().isMachineOutput()) {
-                    out().println((accepted ? "applied: " : "refused: " + group.name() + ": ") + message);
+                    out().println((accepted ? "applied: " : "rejected: " + group.name() + ": ") + message);
                 }
             }
         }
@@ -269,7 +268,7 @@ final class ImportCommand extends ParentCommand {
             try {
                 return new ObjectMapper().writeValueAsString(result);
             } catch (JsonProcessingException e) {
-                throw new CliException(ExitCode.USAGE, "can't be written as JSON: " + e.getOriginalMessage());
+                throw new CliException(ExitCode.USAGE, "cannot serialize as JSON: " + e.getOriginalMessage());
             }
         }
 
@@ -285,7 +284,7 @@ final class ImportCommand extends ParentCommand {
                 print(printer, group);
             }
             out().println();
-            out().println(printer.bold("MOVING OVER"));
+            out().println(printer.bold("MIGRATION STEPS"));
             int number = 0;
             for (String step : result.steps()) {
                 out().println(step.startsWith(" ") ? "   " + step : ++number + ". " + step);

@@ -157,36 +157,36 @@ record ImportedGroup(
                 Long.toString(group.downAfterMillis()),
                 "timing profile " + profileName(profile) + " (heartbeat-timeout-millis "
                         + timing.heartbeatTimeoutMillis()
-                        + "), of the masters and of all agents: a primary that falls silent is replaced "
+                        + "), on the masters and all agents: an unreachable primary is replaced "
                         + failoverMillis
-                        + " ms after it was last heard, when its permission to write has surely ended; one whose process"
-                        + " ends is replaced at once"));
+                        + " ms after its last heartbeat, when its lease is certain to have expired; a primary whose process"
+                        + " exits is replaced immediately"));
         settings.add(new SettingMapping(
                 "quorum",
                 Long.toString(group.quorum()),
-                "nothing: a majority of the masters decides (3 or 5 of them; agents don't vote)"));
+                "no equivalent: a majority of the masters decides (3 or 5 masters; agents do not vote)"));
         settings.add(new SettingMapping(
                 "parallel-syncs",
                 Long.toString(group.parallelSyncs()),
-                "nothing: all replicas go over to a new primary at once, since they need only what they lack"
-                        + " (repl-backlog-size must hold it)"));
+                "no equivalent: all replicas are repointed to the new primary at once, because they need only a partial resync"
+                        + " (repl-backlog-size must be large enough)"));
         settings.add(new SettingMapping(
                 "failover-timeout",
                 Long.toString(group.failoverTimeoutMillis()),
-                "nothing: a failover isn't given up. How long a group waits before its next one: 'failover-cooldown:' in"
-                        + " the masters' settings; how long a planned switch may take: 'drain-timeout-millis'"));
+                "no equivalent: a failover is never aborted. In the masters' settings, 'failover-cooldown:' sets the delay before a group's next"
+                        + " failover, and 'drain-timeout-millis' limits a switchover"));
         if (!group.notificationScript().isEmpty()) {
             settings.add(new SettingMapping(
                     "notification-script",
                     group.notificationScript(),
-                    "nothing runs a script: the masters' audit-file, hactl log and the metrics tell what happens"));
+                    "the script is not run: the masters' audit-file, hactl log and the metrics report events"));
         }
         if (!group.clientReconfigScript().isEmpty()) {
             settings.add(new SettingMapping(
                     "client-reconfig-script",
                     group.clientReconfigScript(),
-                    "nothing runs a script: clients hear +switch-master from the masters' 'sentinel' addresses, and 'dns:' in"
-                            + " the masters' settings keeps names"));
+                    "the script is not run: clients receive +switch-master from the masters' 'sentinel' addresses, and 'dns:' in"
+                            + " the masters' settings manages DNS records"));
         }
         return settings;
     }
@@ -350,7 +350,7 @@ record ImportedGroup(
         appendSetting(text, "on-no-sync-replica", policy.onNoSyncReplica());
         appendSetting(text, "priority", policy.priority());
         appendSetting(text, "drills", policy.drills());
-        text.append("# what isn't said is as the section 'redis:' of the masters' settings has it\n");
+        text.append("# omitted settings default to the section 'redis:' of the masters' settings\n");
         return text.toString();
     }
 

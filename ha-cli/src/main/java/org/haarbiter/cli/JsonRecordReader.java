@@ -158,14 +158,14 @@ final class JsonRecordReader {
             }
         }
         if (!missing.isEmpty()) {
-            throw new JsonParseException(parser, type.getSimpleName() + " lacks the fields " + missing);
+            throw new JsonParseException(parser, type.getSimpleName() + " is missing the fields " + missing);
         }
         try {
             return shape.constructor().newInstance(values.toArray());
         } catch (InvocationTargetException e) {
             throw new JsonParseException(parser, type.getSimpleName() + ": " + e.getCause(), e);
         } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException(type + " isn't a record of the API", e);
+            throw new IllegalStateException(type + " is not an API record", e);
         }
     }
 
@@ -179,7 +179,7 @@ final class JsonRecordReader {
     private static Shape shape(Class<?> type) {
         RecordComponent[] components = type.getRecordComponents();
         if (components == null) {
-            throw new IllegalArgumentException(type + " isn't a record");
+            throw new IllegalArgumentException(type + " is not a record");
         }
         Map<String, Component> byName = new HashMap<>();
         List<@Nullable Object> defaults = new ArrayList<>();

@@ -22,8 +22,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "log",
         description = {
-            "The switch log: the time without writes, who or which rule, on what evidence, each step with its time, what was proved or lost.",
-            "A list shows one line a switch, newest first; --switch, --full or --limit 1 show switches in full."
+            "Shows the audit log: each switch with its write outage, operator or rule, evidence, timed steps, and proof or data loss.",
+            "By default, lists one switch per line, newest first; --switch, --full or --limit 1 show switches in full."
         })
 final class LogCommand extends ArbiterCommand {
     private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
@@ -39,7 +39,7 @@ final class LogCommand extends ArbiterCommand {
             names = "--limit",
             paramLabel = "N",
             defaultValue = "20",
-            description = "The most switches to show (default: ${DEFAULT-VALUE}).")
+            description = "The maximum number of switches to show (default: ${DEFAULT-VALUE}).")
     private int limit;
 
     @Option(
@@ -55,10 +55,13 @@ final class LogCommand extends ArbiterCommand {
             names = "--since",
             paramLabel = "DURATION",
             description =
-                    "Only what began so long ago or later: 90s, 15m, 12h, 7d. As far back as the leader's switch log reaches.")
+                    "Only entries that started within this duration: 90s, 15m, 12h, 7d. Limited to what the leader's audit log retains.")
     private @Nullable String since;
 
-    @Option(names = "--until", paramLabel = "DURATION", description = "Only what began so long ago or earlier.")
+    @Option(
+            names = "--until",
+            paramLabel = "DURATION",
+            description = "Only entries that started at least this long ago.")
     private @Nullable String until;
 
     @Option(
@@ -71,8 +74,8 @@ final class LogCommand extends ArbiterCommand {
 
     @Option(
             names = "--by",
-            paramLabel = "WHO",
-            description = "Only what a rule or a person did whose name has this in it: PRIMARY_DEAD, alice.")
+            paramLabel = "NAME",
+            description = "Only entries by a rule or operator whose name contains this text: PRIMARY_DEAD, alice.")
     private @Nullable String actor;
 
     @Option(
@@ -84,8 +87,8 @@ final class LogCommand extends ArbiterCommand {
     @Option(
             names = {"-f", "--follow"},
             description = {
-                "Prints what is decided from now on, an entry a line, until it is interrupted. With --since, what was decided"
-                        + " since then comes first."
+                "Print new entries as they are logged, one per line, until interrupted. With --since, earlier entries"
+                        + " are printed first."
             })
     private boolean follow;
 
@@ -99,11 +102,11 @@ final class LogCommand extends ArbiterCommand {
         }
         String groupName = group;
         if (follow && (full || epoch > 0)) {
-            throw new CliException(ExitCode.USAGE, "--follow prints entries (not with --full or --switch)");
+            throw new CliException(ExitCode.USAGE, "--follow cannot be combined with --full or --switch");
         }
         if (follow && (until != null || kind != null || actor != null || member != null)) {
             throw new CliException(
-                    ExitCode.USAGE, "--follow prints every entry (not with --until, --kind, --by or --member)");
+                    ExitCode.USAGE, "--follow cannot be combined with --until, --kind, --by or --member");
         }
         String duration = since;
         long sinceMillis =
@@ -165,7 +168,7 @@ final class LogCommand extends ArbiterCommand {
             if (out().checkError()) {
                 return ExitCode.OK; // the reader closed the pipe
             }
-            MutatingCommand.sleep(POLL_MILLIS, "nothing is followed any more");
+            MutatingCommand.sleep(POLL_MILLIS, "stopped following the log");
         }
     }
 
@@ -197,7 +200,7 @@ final class LogCommand extends ArbiterCommand {
             throw new CliException(
                     ExitCode.NOT_FOUND,
                     "no switch of epoch " + epoch + " of group '" + log.group()
-                            + "' is in the leader's switch log (another master's file may reach further back)");
+                            + "' is in the leader's audit log (another master's file may reach further back)");
         }
         if (epoch > 0 || full || limit == 1) {
             boolean first = true;
@@ -212,7 +215,7 @@ final class LogCommand extends ArbiterCommand {
             printLines(log);
         }
         if (log.hasMore() && limit > 1) {
-            out().println("(there are older ones: --limit N)");
+            out().println("(for older entries: --limit N)");
         } else if (log.truncatedAtMillis() > 0 && !log.hasMore()) {
             out().println("(the log was read back to " + formatTime(log.truncatedAtMillis(), DATE_TIME)
                     + ": --since DURATION reads further)");
@@ -223,8 +226,8 @@ final class LogCommand extends ArbiterCommand {
         if (log.switches().isEmpty() && log.events().isEmpty()) {
             out().println(
                             since == null && until == null && kind == null && actor == null && member == null
-                                    ? "The switch log is empty."
-                                    : "The switch log has nothing of that.");
+                                    ? "The audit log is empty."
+                                    : "The audit log has no matching entries.");
             return;
         }
         List<List<String>> rows = new ArrayList<>();
@@ -291,7 +294,7 @@ final class LogCommand extends ArbiterCommand {
                         ? ""
                         : " (" + switchView.origin().trigger() + ")"));
         if (switchView.safety().dataLossAccepted()) {
-            out().println("  Loss:    " + printer.problem("a person accepted that acknowledged writes may be lost"));
+            out().println("  Loss:    " + printer.problem("an operator accepted that acknowledged writes may be lost"));
         }
         if (!switchView.safety().proof().isEmpty()) {
             out().println("  Proof:   " + switchView.safety().proof());
@@ -300,7 +303,7 @@ final class LogCommand extends ArbiterCommand {
             out().println("  Kept:    " + switchView.safety().targetPosition());
         }
         if (!switchView.evidence().isEmpty()) {
-            out().println("  Seen when it began:");
+            out().println("  Observed at the start:");
             switchView
                     .evidence()
                     .forEach((member, observation) -> out().println("    " + member + ": " + truncate(observation)));
@@ -357,7 +360,7 @@ final class LogCommand extends ArbiterCommand {
     private static String truncate(String evidence) {
         return evidence.length() <= MAX_EVIDENCE_CHARS
                 ? evidence
-                : evidence.substring(0, MAX_EVIDENCE_CHARS) + "... (-o json has all)";
+                : evidence.substring(0, MAX_EVIDENCE_CHARS) + "... (-o json shows the full text)";
     }
 
     private static String padLeft(String text, int width) {

@@ -110,7 +110,7 @@ public final class ManPages {
                     .forEach((code, explanation) -> appendItem(page, code, new String[] {explanation}));
             page.append(".SH FILES\n");
             appendItem(page, "~/.config/ha-arbiter/hactl.yaml, /etc/ha-arbiter/hactl.yaml", new String[] {
-                "Where the masters are, and who one is; the first that exists counts."
+                "The masters' addresses and your credentials; the first file that exists is used."
             });
         }
         page.append(".SH SEE ALSO\n");

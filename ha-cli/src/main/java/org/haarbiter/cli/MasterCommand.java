@@ -12,7 +12,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "master",
-        description = "Lists, adds and removes masters while they run, or moves the leadership.",
+        description = "Lists, adds and removes masters online, or transfers the leadership.",
         subcommands = {
             MasterCommand.ListAll.class,
             MasterCommand.Add.class,
@@ -22,10 +22,10 @@ import picocli.CommandLine.Parameters;
 final class MasterCommand extends ParentCommand {
 
     MasterCommand() {
-        super("which one? hactl master list, add, remove or transfer-leader");
+        super("missing subcommand: hactl master list, add, remove or transfer-leader");
     }
 
-    @Command(name = "list", description = "Every voting member, as the leader sees it.")
+    @Command(name = "list", description = "Lists every voting member, as the leader sees it.")
     static final class ListAll extends ArbiterCommand {
         @Override
         int run(AdminClient client) throws CliException {
@@ -94,7 +94,7 @@ final class MasterCommand extends ParentCommand {
 
         @Option(
                 names = {"-y", "--yes"},
-                description = "Don't ask.")
+                description = "Do not prompt for confirmation.")
         private boolean yes;
 
         @Override
@@ -102,12 +102,12 @@ final class MasterCommand extends ParentCommand {
             checkReason();
             String raftAddress = resolveRaftAddress(client, master);
             if (!yes) {
-                confirm("The quorum bears one loss less without " + master + ".", master);
+                confirm("Without " + master + ", the quorum tolerates one failure fewer.", master);
             }
             send(client, new AdminCommand.RemoveMaster(raftAddress, user(), reason()));
             if (client.isEncrypted() && !hactl().isMachineOutput()) {
                 out().println("Next: stop " + master
-                        + ", and lock out its certificate, which still is a master's: on the other"
+                        + ", and revoke its certificate, which is still valid for a master: on the other"
                         + " masters and all agents");
                 out().println(
                                 "  openssl x509 -noout -serial -in MASTER.crt >>FILE   (FILE: 'tls: {revoked-serials-file: FILE}' in their settings)");
@@ -116,7 +116,7 @@ final class MasterCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "transfer-leader", description = "Hands the leadership to another master.")
+    @Command(name = "transfer-leader", description = "Transfers the leadership to another master.")
     static final class TransferLeader extends MutatingCommand {
         @Parameters(paramLabel = "MASTER", description = "Its name or its Raft address.")
         private String master = "";

@@ -13,14 +13,14 @@ final class MemberCommand extends ParentCommand {
 
     MemberCommand() {
         super(
-                "which one? hactl member remove GROUP MEMBER --reason TEXT, or hactl member confirm-address GROUP --reason TEXT");
+                "missing subcommand: hactl member remove GROUP MEMBER --reason TEXT, or hactl member confirm-address GROUP --reason TEXT");
     }
 
     @Command(
             name = "remove",
             description = {
-                "Removes a replica that is gone for good: it leaves hactl status, alerts and the DNS, and no switch waits for it. Stop its"
-                        + " server and its agent first: as long as the agent reports, it would join again. Asks first."
+                "Removes a decommissioned replica from hactl status, alerts and DNS, so that no switch waits for it. Stop its"
+                        + " server and its agent first: while the agent reports, the member would rejoin. Prompts for confirmation."
             })
     static final class Remove extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
@@ -31,14 +31,14 @@ final class MemberCommand extends ParentCommand {
 
         @Option(
                 names = {"-y", "--yes"},
-                description = "Don't ask.")
+                description = "Do not prompt for confirmation.")
         private boolean yes;
 
         @Override
         int run(AdminClient client) throws CliException {
             checkReason();
             if (!yes) {
-                confirm("This forgets " + member + " as a member of " + group + ".", member);
+                confirm("This removes " + member + " from group " + group + ".", member);
             }
             send(client, new AdminCommand.RemoveMember(group, member, user(), reason()));
             return ExitCode.OK;

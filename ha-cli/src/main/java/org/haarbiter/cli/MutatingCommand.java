@@ -11,12 +11,12 @@ abstract class MutatingCommand extends ArbiterCommand {
             names = "--reason",
             required = true,
             paramLabel = "TEXT",
-            description = "Why; it is written into the switch log.")
+            description = "The reason, recorded in the audit log.")
     private String reason = "";
 
     final void checkReason() throws CliException {
         if (reason.isBlank()) {
-            throw new CliException(ExitCode.USAGE, "--reason: empty (must say why, for the switch log)");
+            throw new CliException(ExitCode.USAGE, "--reason: empty (must give a reason for the audit log)");
         }
     }
 
@@ -34,7 +34,7 @@ abstract class MutatingCommand extends ArbiterCommand {
         CommandResponse response = submit(client, command);
         CommandResult result = response.result();
         if (!result.accepted()) {
-            throw new CliException(ExitCode.REJECTED, "refused: " + result.message(), response.body());
+            throw new CliException(ExitCode.REJECTED, "rejected: " + result.message(), response.body());
         }
         if (hactl().isMachineOutput()) {
             hactl().print(response.body());

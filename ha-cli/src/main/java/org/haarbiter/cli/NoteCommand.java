@@ -7,7 +7,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "note",
-        description = "Writes the reason into the switch log, for the post-mortem. It changes nothing else.")
+        description = "Records the reason as a note in the audit log, for the post-mortem. It changes nothing else.")
 final class NoteCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
@@ -15,7 +15,7 @@ final class NoteCommand extends MutatingCommand {
     @Option(
             names = "--switch",
             paramLabel = "EPOCH",
-            description = "The switch that the note is about; the newest without it.")
+            description = "The switch that the note is about (default: the latest).")
     private long epoch;
 
     @Override

@@ -9,7 +9,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "pause",
         description = {
-            "Stops everything automatic, for a group, a site or the whole fleet. Commands still work. Given again it changes reason and end."
+            "Pauses all automatic actions for a group, a site or the entire fleet. Commands still work. Run it again to change the reason and the end time."
         })
 final class PauseCommand extends MutatingCommand {
     @ArgGroup(multiplicity = "1")
@@ -18,7 +18,7 @@ final class PauseCommand extends MutatingCommand {
     @Option(
             names = "--for",
             paramLabel = "DURATION",
-            description = "It ends by itself after so long: 90s, 15m, 12h, 7d (if not given: until it is resumed).")
+            description = "End automatically after this duration: 90s, 15m, 12h, 7d (default: until resumed).")
     private @Nullable String duration;
 
     @Override
@@ -26,7 +26,7 @@ final class PauseCommand extends MutatingCommand {
         String durationText = duration;
         long durationMillis = durationText == null ? 0 : DurationParser.parseMillis("--for", durationText);
         if (durationText != null && durationMillis == 0) {
-            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be longer than nothing)");
+            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be greater than 0)");
         }
         PauseScope.Target target = PauseScope.resolve(scope, client);
         send(client, new AdminCommand.Pause(target.group(), target.site(), durationMillis, user(), reason()));

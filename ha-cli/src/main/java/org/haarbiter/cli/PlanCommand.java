@@ -11,9 +11,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "plan",
         description = {
-            "What a switch of a group would do now, with nothing done: who could take over and who not, what would be lost, which DNS"
-                    + " names would change, and how long it took before. Ends with 1 where it would be refused. With -o json or"
-                    + " yaml it can be saved, and carried out by hactl apply."
+            "Shows what a switch of a group would do now, without changing anything. Lists the eligible and ineligible candidates, data loss, DNS"
+                    + " changes, and the duration of earlier switches. Exits with 1 if the switch would be rejected. With -o json or"
+                    + " yaml, the plan can be saved and executed by hactl apply."
         })
 final class PlanCommand extends ArbiterCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -22,12 +22,12 @@ final class PlanCommand extends ArbiterCommand {
     @Option(
             names = "--to",
             paramLabel = "MEMBER",
-            description = "Who is to take over (default: the best electable replica).")
+            description = "The member to promote (default: the best electable replica).")
     private String to = "";
 
     @Option(
             names = "--failover",
-            description = "Plan what hactl failover would do (default: only where the primary isn't well).")
+            description = "Plan what hactl failover would do (default: only if the primary is unhealthy).")
     private boolean failover;
 
     @Override
@@ -47,7 +47,7 @@ final class PlanCommand extends ArbiterCommand {
         TablePrinter printer = hactl().printer();
         out().println(printer.bold("Group " + plan.group() + ", epoch " + plan.epoch() + ": " + plan.kind() + " from "
                         + plan.primary() + (plan.to().isEmpty() ? "" : " to " + plan.to()))
-                + (plan.accepted() ? "" : ": " + printer.problem("refused: " + plan.message())));
+                + (plan.accepted() ? "" : ": " + printer.problem("rejected: " + plan.message())));
         if (plan.accepted()) {
             out().println("  Lost:     " + plan.loss());
             out().println("  Expected: " + plan.outage().description());
@@ -70,6 +70,6 @@ final class PlanCommand extends ArbiterCommand {
     }
 
     private static String addresses(List<String> addresses) {
-        return addresses.isEmpty() ? "nowhere" : String.join(", ", addresses);
+        return addresses.isEmpty() ? "(no address)" : String.join(", ", addresses);
     }
 }

@@ -9,47 +9,47 @@ final class PolicyOptions {
 
     @Option(
             names = "--durability",
-            paramLabel = "WORD",
+            paramLabel = "MODE",
             description = {
-                "lossless: no acknowledged write is ever missing after a switch. bounded: nobody is promoted by itself who"
-                        + " lacks more than the limits say. available: whoever is newest."
+                "lossless: a switch never loses an acknowledged write. bounded: fail over automatically only to a replica"
+                        + " within the lag limits. available: fail over to the most advanced replica."
             })
     private @Nullable String durability;
 
     @Option(
             names = "--max-lag-millis",
             paramLabel = "MS",
-            description = "With bounded: a candidate may lack what was written in this time; 0 for any.")
+            description = "With bounded: the maximum lag of a candidate, in milliseconds; 0 for no limit.")
     private @Nullable Long maxLagMillis;
 
     @Option(
             names = "--max-lag-transactions",
             paramLabel = "N",
-            description = "With bounded: a candidate may lack so many transactions; 0 for any.")
+            description =
+                    "With bounded: the maximum number of transactions that a candidate may be missing; 0 for no limit.")
     private @Nullable Long maxLagTransactions;
 
     @Option(
             names = "--on-no-sync-replica",
-            paramLabel = "WORD",
+            paramLabel = "POLICY",
             description = {
-                "With lossless, when no replica is left to acknowledge. wait: writes wait for one, unless the primary refuses"
-                        + " the account of all. degrade: they go on, and no switch is automatic until one is back."
-                        + " block: they wait in any case."
+                "With lossless, what to do when no sync replica is left. wait: writes wait for one, unless the primary denies"
+                        + " access to all replicas. degrade: writes continue, and no switch is automatic until a sync replica is back."
+                        + " block: writes always wait."
             })
     private @Nullable String onNoSyncReplica;
 
     @Option(
             names = "--priority",
             paramLabel = "N",
-            description =
-                    "When many groups must switch at once: 1 before all others to 9 after them; 5 where none was set.")
+            description = "The order when many groups must switch at once, from 1 (first) to 9 (last); 5 if never set.")
     private @Nullable Long priority;
 
     @Option(
             names = "--drills",
-            paramLabel = "WORD",
+            paramLabel = "POLICY",
             description = {
-                "What hactl drill may do to it. none: nothing. switchover: a planned switch. kill: that, or kill its primary's"
+                "What hactl drill may do to the group. none: nothing. switchover: perform a switchover. kill: perform a switchover or kill the primary's"
                         + " server."
             })
     private @Nullable String drills;

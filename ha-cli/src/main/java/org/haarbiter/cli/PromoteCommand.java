@@ -8,8 +8,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "promote",
         description = {
-            "Makes a member the primary: a planned switch that loses nothing where the present primary is well, a failover"
-                    + " to it otherwise. In a group that isn't adopted it says which member is the primary."
+            "Makes a member the primary: by a lossless switchover if the current primary is healthy, otherwise by a"
+                    + " failover. In a group that is not adopted, it designates the primary."
         })
 final class PromoteCommand extends GroupSwitchCommand {
 
@@ -18,19 +18,20 @@ final class PromoteCommand extends GroupSwitchCommand {
 
     @Option(
             names = "--accept-data-loss",
-            description = "Go on where it can't be proved that no acknowledged write is lost. Asks first.")
+            description =
+                    "Proceed even if it cannot be proved that no acknowledged write is lost. Prompts for confirmation.")
     private boolean acceptDataLoss;
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Don't ask.")
+            description = "Do not prompt for confirmation.")
     private boolean yes;
 
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
         if (acceptDataLoss && !yes) {
-            confirm("--accept-data-loss: writes that clients saw acknowledged may be lost for good.", group());
+            confirm("--accept-data-loss: acknowledged writes may be permanently lost.", group());
         }
         return runSwitch(
                 client,

@@ -10,8 +10,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "rebuild",
         description = {
-            "Replaces all data of a member that is away by a copy of another's, and lets it follow. What only it holds is saved"
-                    + " to a file beside its agent first. Asks first."
+            "Replaces all data of an out-of-sync member with a clone of another member, and restarts replication. Errant transactions are first saved"
+                    + " to a file on its agent's host. Prompts for confirmation."
         })
 final class RebuildCommand extends MutatingCommand {
     private static final long POLL_MILLIS = 500;
@@ -25,12 +25,12 @@ final class RebuildCommand extends MutatingCommand {
     @Option(
             names = "--from",
             paramLabel = "MEMBER",
-            description = "Whose copy (default: a replica at work, or the primary where there is none).")
+            description = "The donor (default: a healthy replica, or the primary if there is none).")
     private String donor = "";
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Don't ask.")
+            description = "Do not prompt for confirmation.")
     private boolean yes;
 
     @Option(
@@ -38,14 +38,14 @@ final class RebuildCommand extends MutatingCommand {
             negatable = true,
             defaultValue = "true",
             fallbackValue = "true",
-            description = "Wait until it follows again, and tell how far it has come (the default).")
+            description = "Show the progress until the member replicates again (the default).")
     private boolean wait;
 
     @Option(
             names = "--wait-limit",
             paramLabel = "SECONDS",
             defaultValue = "86400",
-            description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
+            description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
     private int waitTimeoutSeconds;
 
     @Override
@@ -56,7 +56,7 @@ final class RebuildCommand extends MutatingCommand {
                     ExitCode.USAGE, "--wait-limit: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
         }
         if (!yes) {
-            confirm("All data of " + member + " is replaced by a copy.", member);
+            confirm("All data of " + member + " will be replaced with the donor's.", member);
         }
         send(client, new AdminCommand.Rebuild(group, member, donor, 0, user(), reason()));
         return wait ? awaitCompletion(client) : ExitCode.OK;
@@ -74,7 +74,7 @@ final class RebuildCommand extends MutatingCommand {
                             ExitCode.NOT_FOUND, "no member '" + member + "' in group '" + group + "' any more"));
             if (memberView.role().equals("replica")) {
                 if (!hactl().isMachineOutput()) {
-                    out().println(member + " follows " + view.primary());
+                    out().println(member + " replicates from " + view.primary());
                 }
                 return ExitCode.OK;
             }
@@ -86,10 +86,10 @@ final class RebuildCommand extends MutatingCommand {
             if (System.nanoTime() - deadline >= 0) {
                 throw new CliException(
                         ExitCode.INCOMPLETE,
-                        member + " doesn't follow yet after " + waitTimeoutSeconds + " s: " + progress + " (hactl why "
-                                + group + ")");
+                        member + " is still not replicating after " + waitTimeoutSeconds + " s: " + progress
+                                + " (hactl why " + group + ")");
             }
-            sleep(POLL_MILLIS, "the rebuild goes on (hactl group show " + group + ")");
+            sleep(POLL_MILLIS, "the rebuild continues (hactl group show " + group + ")");
         }
     }
 }

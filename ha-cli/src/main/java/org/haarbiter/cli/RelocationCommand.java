@@ -17,31 +17,33 @@ abstract class RelocationCommand extends ArbiterCommand {
     /** The number of consecutive polls after which blocked groups count as stuck rather than transiently blocked. */
     private static final int STUCK_POLLS = 10;
 
-    @Parameters(paramLabel = "SITE", description = "The data centre, as the agents' settings call it.")
+    @Parameters(paramLabel = "SITE", description = "The data centre, as named in the agents' settings.")
     private String site = "";
 
-    @Option(names = "--dry-run", description = "Only say which groups would be moved, where to, and which can't be.")
+    @Option(
+            names = "--dry-run",
+            description = "Only show which groups would be moved, their targets, and which are blocked.")
     private boolean dryRun;
 
     @Option(
             names = "--parallel",
             paramLabel = "N",
             defaultValue = "4",
-            description = "How many groups may be on the move at the same time, 1 to 100 (default: ${DEFAULT-VALUE}).")
+            description = "The maximum number of groups that move concurrently, 1 to 100 (default: ${DEFAULT-VALUE}).")
     private int parallel;
 
-    @Option(names = "--stop", description = "Move no further group; what is under way is finished.")
+    @Option(names = "--stop", description = "Start no further moves; moves in progress are completed.")
     private boolean stop;
 
     @Option(
             names = "--reason",
             paramLabel = "TEXT",
-            description = "Why; it is written into the switch log. Needed unless --dry-run is given.")
+            description = "The reason, recorded in the audit log. Required unless --dry-run is given.")
     private @Nullable String reason;
 
     @Option(
             names = {"-y", "--yes"},
-            description = "Don't ask.")
+            description = "Do not prompt for confirmation.")
     private boolean yes;
 
     @Option(
@@ -50,8 +52,8 @@ abstract class RelocationCommand extends ArbiterCommand {
             defaultValue = "true",
             fallbackValue = "true",
             description = {
-                "Show each group as it is moved, until all are (the default). Ctrl-C then stops the moving; without waiting it goes"
-                        + " on by itself."
+                "Show each group as it moves, until all have moved (the default). Ctrl-C then stops further moves; with --no-wait they"
+                        + " continue in the background."
             })
     private boolean wait;
 
@@ -59,7 +61,7 @@ abstract class RelocationCommand extends ArbiterCommand {
             names = "--wait-limit",
             paramLabel = "SECONDS",
             defaultValue = "3600",
-            description = "The longest to wait for that (default: ${DEFAULT-VALUE}).")
+            description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
     private int waitTimeoutSeconds;
 
     /** Set by the shutdown hook when Ctrl-C is pressed. */
@@ -113,7 +115,7 @@ abstract class RelocationCommand extends ArbiterCommand {
 
     private void checkReason() throws CliException {
         if (reason == null || reason.isBlank()) {
-            throw new CliException(ExitCode.USAGE, "--reason: missing (must say why, for the switch log)");
+            throw new CliException(ExitCode.USAGE, "--reason: missing (must give a reason for the audit log)");
         }
     }
 
@@ -140,7 +142,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                 factory.create(new SiteSpec(site, parallel), hactl().context().user(), reasonText));
         if (!response.result().accepted()) {
             throw new CliException(
-                    ExitCode.REJECTED, "refused: " + response.result().message(), response.body());
+                    ExitCode.REJECTED, "rejected: " + response.result().message(), response.body());
         }
         if (hactl().isMachineOutput()) {
             hactl().print(response.body());
@@ -194,8 +196,8 @@ abstract class RelocationCommand extends ArbiterCommand {
             context.err().println("hactl: interrupted: " + response.result().message());
         } catch (CliException e) {
             context.err()
-                    .println("hactl: interrupted, and the moving goes on: " + e.getMessage() + " (hactl evacuate "
-                            + site + " --stop --reason ... ends it)");
+                    .println("hactl: interrupted, but the moves continue: " + e.getMessage() + " (hactl evacuate "
+                            + site + " --stop --reason ... stops them)");
         }
         context.err().flush();
     }
@@ -214,7 +216,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                     remaining.add(move);
                 } else if (wasPlanned && moved.add(move.group()) && !hactl().isMachineOutput()) {
                     out().println("  " + moved.size() + "/" + planned.size() + "  " + move.group() + ": "
-                            + move.primary() + " takes writes");
+                            + move.primary() + " is writable");
                     out().flush();
                 }
             }
@@ -229,7 +231,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                 throw new CliException(ExitCode.INCOMPLETE, describeRemaining(remaining, stopped));
             }
             MutatingCommand.sleep(
-                    POLL_MILLIS, "the masters go on (hactl evacuate " + site + " --stop --reason ... ends it)");
+                    POLL_MILLIS, "the moves continue (hactl evacuate " + site + " --stop --reason ... stops them)");
         }
         return ExitCode.INCOMPLETE;
     }
@@ -238,10 +240,10 @@ abstract class RelocationCommand extends ArbiterCommand {
         List<String> descriptions = new ArrayList<>();
         remaining.forEach(
                 move -> descriptions.add(move.group() + (move.problem().isEmpty() ? "" : " (" + move.problem() + ")")));
-        return remaining.size() + " group(s) aren't moved"
+        return remaining.size() + " group(s) have not moved"
                 + (stopped
-                        ? ", and won't be, since the moving was stopped: "
-                        : " yet; the masters do it as soon as they can: ")
+                        ? " and will not, because the moves were stopped: "
+                        : " yet; the masters will move them as soon as possible: ")
                 + String.join("; ", descriptions);
     }
 }

@@ -15,8 +15,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "report",
         description = {
-            "How available groups and sites were for writes, in nines; every outage; how long each part of switches took.",
-            "With -o html one page that needs nothing else."
+            "Reports the write availability of groups and sites in nines, every outage, and the duration of each switch phase.",
+            "With -o html, writes a self-contained page."
         })
 final class ReportCommand extends ArbiterCommand {
     private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
@@ -31,7 +31,7 @@ final class ReportCommand extends ArbiterCommand {
             names = "--since",
             paramLabel = "DURATION",
             defaultValue = "30d",
-            description = "From so long ago: 90s, 15m, 12h, 7d (default: ${DEFAULT-VALUE}).")
+            description = "How far back the report starts: 90s, 15m, 12h, 7d (default: ${DEFAULT-VALUE}).")
     private String since = "30d";
 
     @Option(
@@ -58,11 +58,11 @@ final class ReportCommand extends ArbiterCommand {
 
     private void print(ReportView report, long requestedFromMillis) {
         String intro = "Writes from " + formatTime(report.fromMillis()) + " to " + formatTime(report.toMillis())
-                + ", by the switch log of " + report.respondingMaster();
+                + ", based on the audit log of " + report.respondingMaster();
         // Allow a minute of slack: the master's clock may differ, and the first log entry is never exactly at the
         // requested time.
         String note = report.fromMillis() > requestedFromMillis + 60_000
-                ? "That switch log doesn't reach further back than " + formatTime(report.fromMillis()) + "."
+                ? "That audit log only reaches back to " + formatTime(report.fromMillis()) + "."
                 : "";
         List<ReportSection> sections = sections(report);
         if (hactl().isHtml()) {

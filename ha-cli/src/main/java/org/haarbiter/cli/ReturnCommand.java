@@ -8,8 +8,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "return",
         description = {
-            "Ends the evacuation of a site, and switches the groups that left it back to the members that were their primaries there."
-                    + " Asks first."
+            "Ends the evacuation of a site, and switches the evacuated groups back to their previous primaries."
+                    + " Prompts for confirmation."
         })
 final class ReturnCommand extends RelocationCommand {
     @Option(names = "--stay", description = "Only end the evacuation; every group stays where it is.")
@@ -36,6 +36,6 @@ final class ReturnCommand extends RelocationCommand {
 
     @Override
     String confirmationPrompt(SiteView view, long movable) {
-        return movable + " group(s) return to site " + site() + ".";
+        return movable + " group(s) will return to site " + site() + ".";
     }
 }

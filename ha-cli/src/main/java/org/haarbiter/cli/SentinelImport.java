@@ -35,26 +35,27 @@ record SentinelImport(
     /** The steps that the operator takes, in order. */
     static List<String> steps(String sentinel, String profile, List<ImportedGroup> groups) {
         List<String> steps = new ArrayList<>();
-        steps.add("Masters: 3 or 5, each with a 'sentinel' address, and 'timing: {profile: " + profile
+        steps.add("Masters: run 3 or 5, each with a 'sentinel' address and 'timing: {profile: " + profile
                 + "}' (docs/masters.md, docs/sentinel.md).");
         steps.add(
-                "Accounts: each Redis server gets the agents' (docs/getting-started.md, Redis); Sentinel's stays until the end.");
-        steps.add("Announce the groups: hactl import sentinel " + sentinel
+                "Accounts: create the agents' account on each Redis server (docs/getting-started.md, Redis); keep Sentinel's account until the end.");
+        steps.add("Register the groups: hactl import sentinel " + sentinel
                 + " --apply --agents DIR. Nothing is taken over yet: the masters wait for every agent.");
         steps.add(
-                "Before any agent starts, so that two never promote, each Sentinel forgets the groups; from here until the"
-                        + " adoption nobody fails over:");
+                "Before starting any agent, remove the groups from each Sentinel, so that two systems never both promote. From here until"
+                        + " adoption, there is no automatic failover:");
         for (ImportedGroup group : groups) {
             group.removals().forEach(removal -> steps.add("  " + removal));
         }
         steps.add(
-                "Configuration of each server: 'replicaof 127.0.0.1 1' and the other lines of docs/getting-started.md, Redis, in"
-                        + " place of the 'replicaof' that Sentinel's CONFIG REWRITE has left there. They count from its next start;"
-                        + " hactl status names those that are missing.");
+                "Server configuration: use 'replicaof 127.0.0.1 1' and the other lines from docs/getting-started.md, Redis, in"
+                        + " place of the 'replicaof' left by Sentinel's CONFIG REWRITE. They take effect at the next restart;"
+                        + " hactl status lists any that are missing.");
         steps.add(
-                "Agents: one beside each server, with its file of DIR/GROUP/HOST-PORT. hactl group show GROUP names those that"
-                        + " are missing; with the last one the group is adopted, and its primary stays.");
-        steps.add("Clients: the same master name, and the masters' 'sentinel' addresses for those of the Sentinels.");
+                "Agents: start one beside each server, with its file from DIR/GROUP/HOST-PORT. hactl group show GROUP lists those that"
+                        + " are missing; when the last one reports, the group is adopted and keeps its primary.");
+        steps.add(
+                "Clients: keep the master name, and replace the Sentinels' addresses with the masters' 'sentinel' addresses.");
         return steps;
     }
 }

@@ -74,7 +74,7 @@ final class SentinelReader {
             throw toCliException(e);
         } catch (InvalidReplyException e) {
             throw new CliException(
-                    ExitCode.USAGE, address + " isn't a Redis Sentinel: " + e.getMessage() + " (" + EXPECTED + ")");
+                    ExitCode.USAGE, address + " is not a Redis Sentinel: " + e.getMessage() + " (" + EXPECTED + ")");
         }
         Map<HostPort, Map<String, SentinelMasterInfo.PeerReport>> reports = new TreeMap<>();
         groupsByPeer.forEach((sentinel, names) -> reports.put(sentinel, queryPeer(sentinel, names)));
@@ -124,7 +124,7 @@ final class SentinelReader {
         replicas.sort(Comparator.comparing(SentinelMasterInfo.Replica::address));
         List<SentinelMasterInfo.PeerReport> peers = new ArrayList<>();
         for (Map<String, String> peer : sentinel.sentinelSentinels(name)) {
-            peers.add(new SentinelMasterInfo.PeerReport(address(peer), null, "wasn't asked"));
+            peers.add(new SentinelMasterInfo.PeerReport(address(peer), null, "was not queried"));
         }
         peers.sort(Comparator.comparing(SentinelMasterInfo.PeerReport::sentinel));
         return new SentinelMasterInfo(
@@ -167,15 +167,16 @@ final class SentinelReader {
                 reports.put(
                         group,
                         primary == null || primary.size() != 2
-                                ? failureReport.apply("doesn't watch this group")
+                                ? failureReport.apply("does not monitor this group")
                                 : new SentinelMasterInfo.PeerReport(
                                         sentinel, address(primary.get(0), primary.get(1)), ""));
             }
         } catch (JedisException e) {
-            groups.forEach(group -> reports.putIfAbsent(group, failureReport.apply("can't be asked: " + describe(e))));
+            groups.forEach(
+                    group -> reports.putIfAbsent(group, failureReport.apply("cannot be queried: " + describe(e))));
         } catch (InvalidReplyException e) {
-            groups.forEach(group -> reports.putIfAbsent(
-                    group, failureReport.apply("gives an answer that can't be read: " + e.getMessage())));
+            groups.forEach(group ->
+                    reports.putIfAbsent(group, failureReport.apply("returned an invalid reply: " + e.getMessage())));
         }
         return reports;
     }
@@ -185,53 +186,55 @@ final class SentinelReader {
         if (message.startsWith("NOAUTH")) {
             return new CliException(
                     ExitCode.USAGE,
-                    address + " wants a login, and "
-                            + (credentials == null ? "none was given" : "that of " + credentials.user() + " isn't one")
+                    address + " requires authentication, and "
+                            + (credentials == null
+                                    ? "no credentials were given"
+                                    : "the credentials of " + credentials.user() + " were not accepted")
                             + ": " + message
-                            + " (give --credentials-file, a file with 'user:' and 'password:'; the user of"
-                            + " requirepass is 'default'; it " + EXPECTED + ")");
+                            + " (give --credentials-file, a file with 'user:' and 'password:'; with"
+                            + " requirepass, the user is 'default'; the address " + EXPECTED + ")");
         }
         if (message.startsWith("WRONGPASS") || message.contains("AUTH")) {
             return new CliException(
                     ExitCode.USAGE,
-                    address + " refuses the login of "
-                            + (credentials == null ? "nobody" : credentials.user()) + ": " + message
-                            + " (see --credentials-file; the user of requirepass is 'default')");
+                    address + " rejected the login of "
+                            + (credentials == null ? "an anonymous client" : credentials.user()) + ": " + message
+                            + " (see --credentials-file; with requirepass, the user is 'default')");
         }
         if (message.startsWith("NOPERM")) {
             return new CliException(
                     ExitCode.USAGE,
-                    "the Sentinel " + address + " doesn't let "
-                            + (credentials == null ? "the user default" : credentials.user()) + " ask: " + message
+                    "the Sentinel " + address + " denies access to "
+                            + (credentials == null ? "the user default" : credentials.user()) + ": " + message
                             + " (the user must be allowed +sentinel)");
         }
         boolean unknownCommand = message.toLowerCase(Locale.ROOT).contains("unknown command");
         if (unknownCommand || e instanceof JedisDataException) {
             return new CliException(
                     ExitCode.USAGE,
-                    address + " isn't a Redis Sentinel" + (unknownCommand ? " but a plain Redis" : "")
-                            + ": it answers '" + message + "' (" + EXPECTED + ")");
+                    address + " is not a Redis Sentinel" + (unknownCommand ? " but a plain Redis" : "")
+                            + ": it returned '" + message + "' (" + EXPECTED + ")");
         }
         boolean unreachable = findCause(e, ConnectException.class) != null
                 || findCause(e, SocketTimeoutException.class) != null
                 || findCause(e, UnknownHostException.class) != null;
         return new CliException(
                 unreachable ? ExitCode.UNREACHABLE : ExitCode.USAGE,
-                (unreachable ? "nobody answers at " : "whoever answers isn't a Redis Sentinel at ") + address + ": "
-                        + message + " (" + EXPECTED + ")");
+                (unreachable ? "cannot reach " : "the server is not a Redis Sentinel at ") + address + ": " + message
+                        + " (" + EXPECTED + ")");
     }
 
     /** Describes the server or network error in one line. */
     private static String describe(JedisException e) {
         if (findCause(e, UnknownHostException.class) != null) {
-            return "the host name isn't known";
+            return "unknown host";
         }
         Throwable timeout = findCause(e, SocketTimeoutException.class);
         if (timeout != null) {
-            return "no answer in time (" + timeout.getMessage() + ")";
+            return "timed out (" + timeout.getMessage() + ")";
         }
         if (findCause(e, ConnectException.class) != null) {
-            return "the connection is refused";
+            return "connection refused";
         }
         Throwable innermost = e;
         while (e instanceof JedisConnectionException && innermost.getCause() != null) {
@@ -261,7 +264,7 @@ final class SentinelReader {
     private static String text(Map<String, String> fields, String name) {
         String text = fields.get(name);
         if (text == null || text.isEmpty()) {
-            throw new InvalidReplyException("it gives no " + name, null);
+            throw new InvalidReplyException("its reply has no " + name, null);
         }
         return TextSanitizer.sanitize(text);
     }
@@ -285,7 +288,7 @@ final class SentinelReader {
         } catch (IllegalArgumentException e) {
             throw new InvalidReplyException(
                     "'" + TextSanitizer.sanitize(host) + "' and '" + TextSanitizer.sanitize(port)
-                            + "' aren't an address (" + e.getMessage() + ")",
+                            + "' are not a valid address (" + e.getMessage() + ")",
                     e);
         }
     }

@@ -13,10 +13,10 @@ import picocli.CommandLine.Command;
 
 @Command(
         name = "status",
-        description = "The fleet at a glance: the " + StatusCommand.MAX_PROBLEMS
-                + " worst problems first, then masters and groups. Of more than "
+        description = "Shows a fleet overview: the " + StatusCommand.MAX_PROBLEMS
+                + " worst problems first, then masters and groups. With more than "
                 + StatusCommand.MAX_LISTED_GROUPS
-                + " groups those that are well are only counted; hactl group list shows all.")
+                + " groups, healthy ones are only counted; hactl group list shows all.")
 final class StatusCommand extends ArbiterCommand {
     /**
      * The maximum number of groups that are all listed. This many lines fit on a large terminal without the problems
@@ -97,7 +97,7 @@ final class StatusCommand extends ArbiterCommand {
                     + (scheduled.to().isEmpty() ? "" : " to " + scheduled.to()) + " at "
                     + TimeParser.format(scheduled.scheduledAtMillis()) + ", by " + scheduled.actor() + ": "
                     + scheduled.reason()
-                    + " (hactl switchover " + group + " --cancel --reason ... ends it)");
+                    + " (hactl switchover " + group + " --cancel --reason ... cancels it)");
         }
     }
 }

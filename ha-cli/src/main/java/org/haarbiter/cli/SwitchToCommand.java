@@ -9,10 +9,10 @@ abstract class SwitchToCommand extends GroupSwitchCommand {
             index = "1",
             arity = "0..1",
             paramLabel = "MEMBER",
-            description = "Who takes over (default: the best electable replica).")
+            description = "The member to promote (default: the best electable replica).")
     private String member = "";
 
-    @Option(names = "--to", paramLabel = "MEMBER", description = "The same.")
+    @Option(names = "--to", paramLabel = "MEMBER", description = "The same as the MEMBER parameter.")
     private String to = "";
 
     /** The member to promote; empty for the best candidate. */

@@ -11,9 +11,9 @@ import picocli.CommandLine.Option;
 @Command(
         name = "switchover",
         description = {
-            "Moves the primary of a group that is well, and loses nothing: the candidate catches up while the primary writes on,"
-                    + " then the primary refuses writes, and the candidate opens as soon as it holds all. Where it doesn't catch up"
-                    + " in time the primary goes on."
+            "Moves the primary of a healthy group without data loss. The candidate catches up while the primary stays writable;"
+                    + " then the primary is fenced, and the candidate becomes writable once it has applied everything. If it does not catch up"
+                    + " in time, the old primary continues."
         })
 final class SwitchoverCommand extends SwitchToCommand {
     @ArgGroup
@@ -25,11 +25,11 @@ final class SwitchoverCommand extends SwitchToCommand {
                 required = true,
                 paramLabel = "TIME",
                 description = {
-                    "Make it then, whoever leads: 03:30, or 2026-12-24T03:30. hactl status shows it; one scheduled before is replaced."
+                    "Schedule the switchover, even across leader changes: 03:30, or 2026-12-24T03:30. Replaces an earlier schedule; hactl status shows it."
                 })
         private @Nullable String at;
 
-        @Option(names = "--cancel", required = true, description = "Don't make the one that is scheduled.")
+        @Option(names = "--cancel", required = true, description = "Cancel the scheduled switchover.")
         private boolean cancel;
     }
 

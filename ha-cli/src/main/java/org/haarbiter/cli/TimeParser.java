@@ -39,8 +39,8 @@ final class TimeParser {
             throw new CliException(
                     ExitCode.USAGE,
                     option + ": '" + text
-                            + "' (must be a time as 03:30, the next one, or 2026-12-24T03:30, which may end"
-                            + " with a zone as Z or +01:00)");
+                            + "' (must be a time such as 03:30, meaning its next occurrence, or 2026-12-24T03:30, optionally"
+                            + " with a zone such as Z or +01:00)");
         }
     }
 

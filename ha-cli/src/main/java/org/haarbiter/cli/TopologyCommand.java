@@ -10,8 +10,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "topology",
-        description =
-                "Who replicates from whom in a group, as a tree; below it who is configured to follow nobody of the group.")
+        description = "Shows a group's replication tree, followed by the members that replicate from no other member.")
 final class TopologyCommand extends ArbiterCommand {
     private static final String INDENT = "  ";
 
@@ -50,7 +49,7 @@ final class TopologyCommand extends ArbiterCommand {
                 List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "FROM ITS SOURCE", "LAG"), rows));
         if (primaryTreeSize > 0 && primaryTreeSize < rows.size()) {
             out().println((rows.size() - primaryTreeSize) + " of " + rows.size()
-                    + " aren't in the tree of the primary, " + view.primary());
+                    + " are not in the replication tree of the primary, " + view.primary());
         }
     }
 
@@ -83,8 +82,8 @@ final class TopologyCommand extends ArbiterCommand {
             return "?";
         }
         return member.replication().receiving()
-                ? member.replication().applying() ? "receives, applies" : "receives, doesn't apply"
-                : member.replication().applying() ? "doesn't receive, applies" : "stopped";
+                ? member.replication().applying() ? "receiving, applying" : "receiving, not applying"
+                : member.replication().applying() ? "not receiving, applying" : "stopped";
     }
 
     private static @org.jspecify.annotations.Nullable MemberView sourceOf(GroupView view, MemberView member) {

@@ -6,9 +6,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "unfence",
-        description =
-                "Lets a member serve again that hactl fence has taken out of service: it follows the primary as soon as its"
-                        + " history is known to be part of that one's.")
+        description = "Returns a member to service after hactl fence. It replicates from the primary as soon as it"
+                + " is known to have no errant transactions.")
 final class UnfenceCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

@@ -13,8 +13,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "watch",
         description = {
-            "Shows what hactl status shows, or hactl group show GROUP, again and again until it is interrupted; also while no master can be"
-                    + " reached. On a terminal each picture takes the place of the one before."
+            "Repeats hactl status, or hactl group show GROUP, until interrupted, even while no master can be"
+                    + " reached. On a terminal, each refresh replaces the previous one."
         })
 final class WatchCommand extends ArbiterCommand {
     private static final String CLEAR_SCREEN = "\u001b[H\u001b[2J";
@@ -26,7 +26,7 @@ final class WatchCommand extends ArbiterCommand {
             names = "--every",
             paramLabel = "SECONDS",
             defaultValue = "2",
-            description = "From one picture to the next, 0.1 to 3600 (default: ${DEFAULT-VALUE}).")
+            description = "The refresh interval, 0.1 to 3600 (default: ${DEFAULT-VALUE}).")
     private double intervalSeconds;
 
     @Option(
@@ -34,7 +34,7 @@ final class WatchCommand extends ArbiterCommand {
             paramLabel = "N",
             defaultValue = "0",
             description =
-                    "Ends after so many pictures, with the last one's exit code; 0: never (default: ${DEFAULT-VALUE}).")
+                    "Exit after this many refreshes, with the exit code of the last; 0 for no limit (default: ${DEFAULT-VALUE}).")
     private int count;
 
     @Override
@@ -65,7 +65,7 @@ final class WatchCommand extends ArbiterCommand {
         int code = ExitCode.OK;
         for (int iteration = 0; count == 0 || iteration < count; iteration++) {
             if (iteration > 0) {
-                MutatingCommand.sleep((long) (intervalSeconds * 1_000), "nothing is watched any more");
+                MutatingCommand.sleep((long) (intervalSeconds * 1_000), "stopped watching");
             }
             printHeader(iteration == 0);
             code = screen.print();
@@ -82,7 +82,7 @@ final class WatchCommand extends ArbiterCommand {
             boolean terminal = hactl().context().terminal();
             out().print(terminal ? CLEAR_SCREEN : first ? "" : "\n");
             out().println("At " + LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.SECONDS) + ", every "
-                    + intervalSeconds + " s" + (terminal ? "; Ctrl-C ends it" : ""));
+                    + intervalSeconds + " s" + (terminal ? "; press Ctrl-C to exit" : ""));
             out().println();
         }
     }

@@ -5,12 +5,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "why", description = "What the arbiter does about a group, and what keeps it from doing more.")
+@Command(name = "why", description = "Explains what the arbiter is doing for a group, and what blocks it.")
 final class WhyCommand extends ArbiterCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
 
-    @Option(names = "--rules", description = "With what each rule is for.")
+    @Option(names = "--rules", description = "Also show the description of each rule.")
     private boolean rules;
 
     @Override
@@ -21,9 +21,10 @@ final class WhyCommand extends ArbiterCommand {
     private static String describeLastSwitch(WhyView view) {
         WhyView.CompletedSwitch last = view.lastSuccessfulSwitch();
         return last == null
-                ? "that a switch works wasn't proved within the last year: no other member has taken over (hactl drill "
+                ? "no successful switch within the last year: no other member has taken over (test with hactl drill "
                         + view.group() + " --reason ...)"
-                : "last proved " + TimeParser.format(last.timestampMillis()) + ": " + last.to() + " took over from "
+                : "last successful switch " + TimeParser.format(last.timestampMillis()) + ": " + last.to()
+                        + " took over from "
                         + last.from() + " after " + OutageFormat.summary(last.outage()) + "; " + last.kind()
                         + (last.drill() ? " (drill)" : "") + " by " + last.actor();
     }
@@ -34,7 +35,7 @@ final class WhyCommand extends ArbiterCommand {
         out().println(view.summary());
         out().println();
         new ProblemPrinter(hactl()).print(view.problems());
-        out().println(printer.bold("PROTECTION"));
+        out().println(printer.bold("GUARANTEES"));
         view.guarantees().forEach(message -> out().println("  - " + message));
         if (!view.state().equals("not-adopted")) {
             out().println("  - " + describeLastSwitch(view));
@@ -46,7 +47,7 @@ final class WhyCommand extends ArbiterCommand {
         }
         out().println();
         out().println(printer.bold("RULES")
-                + ", in the order in which they are asked; the first that acts or holds ends it");
+                + ", in evaluation order; evaluation stops at the first rule that fires or blocks");
         int width = view.rules().stream().mapToInt(r -> r.rule().length()).max().orElse(0);
         for (WhyView.RuleView rule : view.rules()) {
             out().println("  " + pad(rule.rule(), width) + "  " + printer.state(pad(rule.outcome(), 9)) + "  "

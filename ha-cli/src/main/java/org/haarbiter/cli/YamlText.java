@@ -19,7 +19,7 @@ final class YamlText {
             value = new ObjectMapper().readValue(json, Object.class);
         } catch (JsonProcessingException e) {
             throw new CliException(
-                    ExitCode.UNREACHABLE, "a master's answer isn't JSON: " + e.getOriginalMessage() + ": " + json);
+                    ExitCode.UNREACHABLE, "a master's response is not JSON: " + e.getOriginalMessage() + ": " + json);
         }
         return of(value);
     }

@@ -69,13 +69,13 @@ import picocli.CommandLine.Spec;
         versionProvider = MemberMain.Version.class,
         sortOptions = false,
         description =
-                "Binds accounts to members, over MySQL groups that HA Arbiter keeps, and judges whether all that was told is true.",
+                "Binds accounts to members in MySQL groups managed by HA Arbiter, and verifies the results that clients received.",
         exitCodeListHeading = "%nExit codes:%n",
         exitCodeList = {
-            "0:done, and nothing is wrong",
-            "1:something was lost, or isn't as it should be",
-            "2:the command line or the settings are wrong",
-            "3:a group or the service can't be reached"
+            "0:success",
+            "1:data was lost or is inconsistent",
+            "2:invalid command line or settings",
+            "3:a group or the service is unreachable"
         })
 public final class MemberMain implements Runnable {
     private static final int COMMAND_GRACE_MILLIS = 30_000;
@@ -182,7 +182,7 @@ public final class MemberMain implements Runnable {
     public void run() {
         throw new ParameterException(
                 Objects.requireNonNull(spec).commandLine(),
-                "which command? (serve, consume, schema, load, verify, audit or repair)");
+                "missing command (must be serve, consume, schema, load, verify, audit or repair)");
     }
 
     private MemberSettings settings() {
@@ -224,14 +224,14 @@ public final class MemberMain implements Runnable {
         System.out.println(output == Output.json ? new ObjectMapper().writeValueAsString(response) : text);
     }
 
-    @Command(description = "Takes requests until it is told to end (docs/member.md has the calls).")
+    @Command(description = "Serves requests until it is stopped (see docs/member.md for the API).")
     int serve(
             @Option(
                             names = "--audit-interval",
                             paramLabel = "SECONDS",
                             defaultValue = "86400",
                             description =
-                                    "All instances together audit the shards and copies so often (default: 86400).")
+                                    "The interval between audits of the shards and derived stores, shared by all instances (default: 86400).")
                     int auditSeconds)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (auditSeconds < 1) {
@@ -267,8 +267,8 @@ public final class MemberMain implements Runnable {
     }
 
     @Command(
-            description = "Brings each cache and search cluster what it lacks of the stream, until it is told to end."
-                    + " Needs no shards: documents of others are fed the same way (docs/member.md).")
+            description = "Applies the stream to each cache and search cluster until it is stopped."
+                    + " Requires no shards, so it can also apply documents from other producers (docs/member.md).")
     int consume(
             @Option(
                             names = "--only",
@@ -278,9 +278,8 @@ public final class MemberMain implements Runnable {
                     List<String> only,
             @Option(
                             names = "--from-beginning",
-                            description =
-                                    "A cluster that was never fed begins with the oldest message that the brokers have. Without"
-                                            + " shards it can't get what came before; load that in another way.")
+                            description = "Start a new cluster at the oldest message that the brokers retain. Without"
+                                    + " shards, earlier data must be loaded separately.")
                     boolean fromBeginning)
             throws DerivedStoreException, IOException, InterruptedException {
         if (streamMode == StreamMode.local) {
@@ -290,7 +289,7 @@ public final class MemberMain implements Runnable {
         MemberSettings settings = settings();
         MemberSettings.Stream streamSettings = settings.stores().stream();
         if (streamSettings == null) {
-            throw new SettingsException(config + ": stream: missing (must say where the messages are)", null);
+            throw new SettingsException(config + ": stream: missing (required by 'member consume')", null);
         }
         List<String> selected = only == null ? List.of() : only;
         try (DerivedStores stores = new DerivedStores(settings);
@@ -298,7 +297,7 @@ public final class MemberMain implements Runnable {
                 RocketMqTopic stream = new RocketMqTopic(streamSettings)) {
             for (String name : selected) {
                 if (!stores.all().containsKey(name)) {
-                    throw usageError("--only " + name + " (must be of "
+                    throw usageError("--only " + name + " (must be one of "
                             + String.join(", ", stores.all().keySet()) + ")");
                 }
             }
@@ -330,7 +329,7 @@ public final class MemberMain implements Runnable {
         if (settings.groups().isEmpty()) {
             throw new DerivedStoreException(
                     firstRun
-                            ? "the brokers have the first messages no more: load what they said in another way, then consume --from-beginning"
+                            ? "the brokers no longer retain the first messages: load their data separately, then run consume --from-beginning"
                             : "restore a newer snapshot of the other cluster into it, with its checkpoints");
         }
         try {
@@ -338,14 +337,11 @@ public final class MemberMain implements Runnable {
                 shards.outbox().requeueAll(shard, store);
             }
         } catch (ShardException e) {
-            throw new DerivedStoreException("the shards can't send everything again: " + e.getMessage(), e);
+            throw new DerivedStoreException("cannot queue a backfill in the shards: " + e.getMessage(), e);
         }
     }
 
-    @Command(
-            description =
-                    "Makes the tables of each shard, the stream's topic and the search clusters' indices where they"
-                            + " are missing; may be run again.")
+    @Command(description = "Creates any missing shard tables, stream topic and search indices." + " Safe to run again.")
     int schema() throws ShardException, DerivedStoreException, IOException, InterruptedException {
         List<String> statements = schemaStatements();
         return withLongGrace((settings, shards, bindings, stores) -> {
@@ -396,7 +392,7 @@ public final class MemberMain implements Runnable {
             if (e.getCause() instanceof SettingsException cause) {
                 throw cause;
             }
-            throw new IllegalStateException("the tables can't be made: " + e.getCause(), e);
+            throw new IllegalStateException("cannot create the tables: " + e.getCause(), e);
         } finally {
             executor.shutdownNow();
         }
@@ -412,7 +408,9 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    @Command(description = "Binds accounts at a fixed rate, whatever happens, and writes down what it was told.")
+    @Command(
+            description =
+                    "Binds accounts at a fixed rate, regardless of failures, and records the responses in a ledger.")
     int load(
             @Option(names = "--url", required = true, description = "The service, such as http://127.0.0.1:8080.")
                     URI url,
@@ -420,21 +418,21 @@ public final class MemberMain implements Runnable {
                             names = "--caller",
                             defaultValue = "load",
                             paramLabel = "NAME",
-                            description = "The clients' name, for the service's limits (default: load).")
+                            description = "The client name for the service's rate limits (default: load).")
                     String caller,
-            @Option(names = "--rate", defaultValue = "100", description = "Requests a second (default: 100).") int rate,
+            @Option(names = "--rate", defaultValue = "100", description = "Requests per second (default: 100).")
+                    int rate,
             @Option(names = "--reads", defaultValue = "2", description = "Members read for each binding (default: 2).")
                     int reads,
-            @Option(names = "--seconds", defaultValue = "30", description = "For how long (default: 30).") int seconds,
-            @Option(names = "--ledger", required = true, paramLabel = "FILE", description = "Where it is written down.")
+            @Option(names = "--seconds", defaultValue = "30", description = "The duration (default: 30).") int seconds,
+            @Option(names = "--ledger", required = true, paramLabel = "FILE", description = "The ledger file to write.")
                     Path ledger,
             @Option(
                             names = "--corrupt",
                             paramLabel = "KIND",
                             converter = CorruptionKindConverter.class,
-                            description =
-                                    "Make a damaged account afterwards, so that one sees 'audit' find it: duplicate-binding,"
-                                            + " missing-owner, orphaned-owner or stale. Needs --config.")
+                            description = "Corrupt an account afterwards, to test 'audit': duplicate-binding,"
+                                    + " missing-owner, orphaned-owner or stale. Needs --config.")
                     CorruptionInjector.@Nullable Kind corruption)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (reads < 0 || reads > 100) {
@@ -447,12 +445,12 @@ public final class MemberMain implements Runnable {
             throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
         }
         if (!caller.matches("[!-~]{1,100}")) {
-            throw usageError("--caller '" + caller + "' (must be 1 to 100 characters of ASCII, without blanks)");
+            throw usageError("--caller '" + caller + "' (must be 1 to 100 ASCII characters without spaces)");
         }
         if (Files.isDirectory(ledger)
                 || !Files.isWritable(
                         Objects.requireNonNull(ledger.toAbsolutePath().getParent()))) {
-            throw usageError("--ledger " + ledger + " (must be a file in a directory that can be written)");
+            throw usageError("--ledger " + ledger + " (must be a file in a writable directory)");
         }
         if (corruption != null) {
             // Detect invalid settings before the load runs.
@@ -476,19 +474,24 @@ public final class MemberMain implements Runnable {
         return summary.violations() > 0 ? EXIT_FAILED : summary.unknown() > 0 ? EXIT_UNREACHABLE : 0;
     }
 
-    @Command(description = "Compares what clients were told with the shards. Run it once no load is under way.")
+    @Command(description = "Compares the responses in a ledger with the shards. Run it after the load has stopped.")
     int verify(
-            @Option(names = "--ledger", required = true, paramLabel = "FILE", description = "As load wrote it.")
+            @Option(
+                            names = "--ledger",
+                            required = true,
+                            paramLabel = "FILE",
+                            description = "The ledger written by load.")
                     Path ledger,
             @Option(
                             names = "--wait",
                             paramLabel = "SECONDS",
                             defaultValue = "20",
-                            description = "For the service to end what requests that died had begun (default: 20).")
+                            description =
+                                    "How long to wait for the service to finish interrupted requests (default: 20).")
                     int waitSeconds)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         if (!Files.isRegularFile(ledger)) {
-            throw usageError("--ledger " + ledger + " is no file (must be what 'member load' has written)");
+            throw usageError("--ledger " + ledger + " is not a file (must be a ledger written by 'member load')");
         }
         List<LedgerEntry> entries = LedgerEntry.read(ledger);
         return withLongGrace((settings, shards, bindings, stores) -> {
@@ -519,15 +522,16 @@ public final class MemberMain implements Runnable {
             boolean staleFixed,
             List<Anomaly> anomalies) {}
 
-    @Command(description = "Looks for accounts of which the shards say different things.")
+    @Command(description = "Finds accounts that are inconsistent between shards.")
     int audit(
-            @Option(names = "--repair", description = "Mend what the members' shards decide.") boolean repair,
+            @Option(names = "--repair", description = "Repair findings, treating the members' shards as authoritative.")
+                    boolean repair,
             @Option(
                             names = "--wait",
                             paramLabel = "SECONDS",
                             defaultValue = "" + ConsistencyAudit.RECHECK_DELAY_SECONDS,
                             description =
-                                    "Before it looks again at what it has found: a request that is under way looks the same (default: ${DEFAULT-VALUE}).")
+                                    "The delay before findings are rechecked, to exclude requests in progress (default: ${DEFAULT-VALUE}).")
                     int waitSeconds)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         return withLongGrace((settings, shards, bindings, stores) -> {
@@ -550,7 +554,7 @@ public final class MemberMain implements Runnable {
                 lines.add("stale member " + item.member() + " in " + item.store() + ": version " + item.storedVersion()
                         + ", and its shard has "
                         + (item.storedVersion() == item.version() ? "other accounts" : item.version())
-                        + (repair ? ": mended" : ""));
+                        + (repair ? ": repaired" : ""));
             }
             List<Finding> fixed = new ArrayList<>();
             List<Finding> unresolved = new ArrayList<>();
@@ -567,12 +571,12 @@ public final class MemberMain implements Runnable {
                 String otherOwner =
                         owner == null || owner.member() == finding.member() ? "" : " and member " + owner.member();
                 lines.add(finding.kind().label() + " " + finding.account() + ", member " + finding.member() + otherOwner
-                        + (repaired ? ": mended" : repair ? ": locked until 'member repair'" : ""));
+                        + (repaired ? ": repaired" : repair ? ": locked until 'member repair'" : ""));
             }
             List<Anomaly> anomalies = new AnomalyReport(settings, shards).find();
             anomalies.forEach(item -> lines.add(item.kind().label() + ": " + item.message()));
-            lines.add(fixed.size() + unresolved.size() + " accounts found, " + unresolved.size() + " left as they are; "
-                    + stale.size() + " stale in copies" + (repair && !stale.isEmpty() ? ", mended" : "")
+            lines.add(fixed.size() + unresolved.size() + " accounts found, " + unresolved.size() + " unresolved; "
+                    + stale.size() + " stale in derived stores" + (repair && !stale.isEmpty() ? ", repaired" : "")
                     + (Math.max(initiallyStale.size(), findings.size()) < ConsistencyAudit.MAX_FINDINGS
                             ? ""
                             : "; there may be more: run this again"));
@@ -583,17 +587,24 @@ public final class MemberMain implements Runnable {
         });
     }
 
-    @Command(
-            description =
-                    "Ends that two members believe an account to be theirs: one keeps it, the other one loses it.")
+    @Command(description = "Resolves a duplicate binding: one member keeps the account, and the other is unbound.")
     int repair(
-            @Parameters(index = "0", paramLabel = "PLATFORM", description = "As audit says it.") String platform,
-            @Parameters(index = "1", paramLabel = "ACCOUNT", description = "As audit says it.") String name,
-            @Option(names = "--keep", required = true, paramLabel = "MEMBER", description = "Whose it is from now on.")
+            @Parameters(index = "0", paramLabel = "PLATFORM", description = "As reported by audit.") String platform,
+            @Parameters(index = "1", paramLabel = "ACCOUNT", description = "As reported by audit.") String name,
+            @Option(
+                            names = "--keep",
+                            required = true,
+                            paramLabel = "MEMBER",
+                            description = "The member that keeps the account.")
                     long keptMember,
-            @Option(names = "--unbind-from", required = true, paramLabel = "MEMBER", description = "Who has it, too.")
+            @Option(
+                            names = "--unbind-from",
+                            required = true,
+                            paramLabel = "MEMBER",
+                            description = "The member that loses the account.")
                     long unbindFrom,
-            @Option(names = "--reason", required = true, description = "For the table 'finding'.") String reason)
+            @Option(names = "--reason", required = true, description = "Recorded in the table 'finding'.")
+                    String reason)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         String problem = Account.validationError(platform, name);
         if (problem != null || keptMember == unbindFrom) {
@@ -604,14 +615,15 @@ public final class MemberMain implements Runnable {
         return withLongGrace((settings, shards, bindings, stores) -> {
             for (long member : List.of(keptMember, unbindFrom)) {
                 if (shards.bindings().lookup(member, account).result() != Result.BOUND) {
-                    throw usageError("member " + member + " hasn't " + account + " ('member audit' says who has)");
+                    throw usageError("member " + member + " is not bound to " + account
+                            + " (run 'member audit' to see its members)");
                 }
             }
             BindResponse unused =
                     bindings.unbind(unbindFrom, account, UUID.randomUUID().toString());
             if (!shards.bindings().restore(account, keptMember)) {
-                throw usageError(
-                        account + " belongs to a third member, or is being bound ('member audit' says to whom)");
+                throw usageError(account
+                        + " belongs to a third member, or is being bound (run 'member audit' to see its members)");
             }
             shards.audit().unlock(account);
             shards.audit()
@@ -621,7 +633,7 @@ public final class MemberMain implements Runnable {
                             unbindFrom,
                             true,
                             "member " + keptMember + " keeps it: " + reason);
-            print(account, account + " is member " + keptMember + "'s alone: " + reason);
+            print(account, account + " now belongs only to member " + keptMember + ": " + reason);
             return 0;
         });
     }

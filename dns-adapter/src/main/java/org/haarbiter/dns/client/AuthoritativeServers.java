@@ -24,7 +24,7 @@ import org.xbill.DNS.Name;
 public final class AuthoritativeServers implements AutoCloseable {
 
     private static final RecordComparison CLOSED =
-            RecordComparison.failedReply("not asked: this process is stopping", null);
+            RecordComparison.failedReply("not queried: this process is stopping", null);
 
     /** Receives the epoch that a server holds for a group. */
     @FunctionalInterface
@@ -74,7 +74,7 @@ public final class AuthoritativeServers implements AutoCloseable {
                 errors.add("");
             } catch (IllegalArgumentException e) {
                 records.add(null);
-                errors.add("can't hold this: " + e.getMessage());
+                errors.add("invalid records: " + e.getMessage());
             }
         }
         List<GroupRecords> validGroups =

@@ -93,7 +93,7 @@ public final class DnsClient {
         @Nullable DnsReply[] replies = new @Nullable DnsReply[requests.size()];
         boolean[] done = new boolean[requests.size()];
         int pending = requests.size();
-        String failure = "no answer by UDP";
+        String failure = "no response over UDP";
         DnsReply.Kind kind = DnsReply.Kind.NO_RESPONSE;
         // On a connected socket, the kernel drops datagrams from other sources and reports an unreachable port.
         try (DatagramSocket socket = new DatagramSocket()) {
@@ -137,7 +137,7 @@ public final class DnsClient {
             }
         } catch (PortUnreachableException e) {
             kind = DnsReply.Kind.UNDELIVERED;
-            failure = "nobody listens at UDP port " + server.port() + ": start the DNS server, or correct the address";
+            failure = "UDP port " + server.port() + " is unreachable: start the DNS server, or correct the address";
         } catch (IOException e) {
             kind = DnsReply.Kind.UNDELIVERED;
             failure = "could not be sent: " + e.getMessage();
@@ -212,7 +212,7 @@ public final class DnsClient {
             return new InetSocketAddress(Address.getByAddress(server.host()), server.port());
         } catch (UnknownHostException e) {
             throw new IllegalArgumentException(
-                    "server: " + server + " (must be an address; the settings are checked)", e);
+                    "server: " + server + " (must be an IP address; settings validation should have rejected it)", e);
         }
     }
 

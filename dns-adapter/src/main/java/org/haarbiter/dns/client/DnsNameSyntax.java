@@ -43,8 +43,9 @@ public final class DnsNameSyntax {
         return Address.toByteArray(server.host(), Address.IPv4) != null
                         || Address.toByteArray(server.host(), Address.IPv6) != null
                 ? List.of()
-                : List.of(key + ": " + server.host() + " (must be an IPv4 or IPv6 address: a host name would have to be"
-                        + " looked up in DNS at the moment when DNS is being changed)");
+                : List.of(
+                        key + ": " + server.host()
+                                + " (must be an IPv4 or IPv6 address: a host name would need a DNS lookup while DNS is being updated)");
     }
 
     /** Validates the list of authoritative servers; returns one line per error. */

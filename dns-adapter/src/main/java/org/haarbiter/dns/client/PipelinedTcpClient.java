@@ -64,7 +64,7 @@ final class PipelinedTcpClient {
             try {
                 exchange(firstReplyDeadlineNanos, deadlineNanos);
             } catch (SocketTimeoutException e) {
-                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "no answer by TCP");
+                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "no response over TCP");
             } catch (EOFException e) {
                 // RFC 7766 6.2.4: a server may close a connection at any time.
                 if (!retry || replyCount == before) {
@@ -75,10 +75,10 @@ final class PipelinedTcpClient {
                 failure = new DnsReply(
                         DnsReply.Kind.UNDELIVERED,
                         null,
-                        "TCP port " + server.getPort() + " can't be reached (" + e.getMessage()
+                        "TCP port " + server.getPort() + " is unreachable (" + e.getMessage()
                                 + "): start the DNS server, or open the port");
             } catch (IOException e) {
-                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "the connection broke: " + e.getMessage());
+                failure = new DnsReply(DnsReply.Kind.NO_RESPONSE, null, "the connection failed: " + e.getMessage());
             }
         }
         List<DnsReply> result = new ArrayList<>();
@@ -90,7 +90,7 @@ final class PipelinedTcpClient {
 
     private static DnsReply requireReply(@Nullable DnsReply reply) {
         if (reply == null) {
-            throw new IllegalStateException("ended without an answer and without a failure");
+            throw new IllegalStateException("the exchange ended with neither a reply nor a failure");
         }
         return reply;
     }
@@ -134,7 +134,7 @@ final class PipelinedTcpClient {
                 long untilNanos = replyCount == 0 ? firstReplyDeadlineNanos : deadlineNanos;
                 long millis = (untilNanos - System.nanoTime() + 999_999) / 1_000_000;
                 if (millis <= 0) {
-                    throw new SocketTimeoutException("the limit has passed");
+                    throw new SocketTimeoutException("timed out");
                 }
                 selector.select(millis);
                 selector.selectedKeys().clear();

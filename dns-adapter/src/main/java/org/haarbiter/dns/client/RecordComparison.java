@@ -98,8 +98,8 @@ public record RecordComparison(
                 desired.epochName().toString(),
                 "one TXT record with one decimal number",
                 String.join(", ", texts),
-                "Somebody else wrote there: see which epoch the group has, then delete what stands at this name; the next"
-                        + " update writes it anew"));
+                "Another writer changed this record: check the group's epoch, then delete the records at this name; the next"
+                        + " update recreates the epoch record"));
         return null;
     }
 
@@ -118,7 +118,7 @@ public record RecordComparison(
                         name.name().toString(),
                         "address records",
                         "CNAME " + answer.rdataToString(),
-                        "Delete the CNAME: servers leave out what is added beside it");
+                        "Delete the CNAME: servers ignore other records added at its name");
                 if (!differences.contains(difference)) {
                     differences.add(difference);
                 }

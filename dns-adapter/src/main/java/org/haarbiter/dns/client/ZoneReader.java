@@ -139,17 +139,18 @@ public final class ZoneReader {
         String questionText = question.getName() + " " + Type.string(question.getType());
         int rcode = message.getRcode();
         if (rcode != Rcode.NOERROR && rcode != Rcode.NXDOMAIN) {
-            return "answered " + Rcode.string(rcode) + " for " + questionText
-                    + ": see that it serves the zone, and to this machine"
-                    + (message.getTSIG() == null ? "" : ", also for queries signed with the key");
+            return "returned " + Rcode.string(rcode) + " for " + questionText
+                    + ": check that it serves the zone and allows queries from this host"
+                    + (message.getTSIG() == null ? "" : ", including queries signed with the key");
         }
         if (reply.kind() == DnsReply.Kind.UNVERIFIED) {
-            return "answered " + questionText + " without a valid signature: check key name, algorithm and secret";
+            return "responded to " + questionText
+                    + " without a valid signature: check the key name, algorithm and secret";
         }
         if (!message.getHeader().getFlag(Flags.AA)) {
-            return "answered " + questionText
-                    + " without authority: it must hold the zone itself, not ask others for it,"
-                    + " and its copy must not have expired";
+            return "returned a non-authoritative answer for " + questionText
+                    + ": it must be authoritative for the zone, not a resolver or forwarder,"
+                    + " and its zone data must not have expired";
         }
         return null;
     }

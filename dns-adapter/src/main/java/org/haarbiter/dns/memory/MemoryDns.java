@@ -70,10 +70,10 @@ public final class MemoryDns implements DnsProvider {
     @Override
     public synchronized PublishOutcome publish(DesiredRecords desired, Duration timeout) {
         if (behavior == Behavior.UNREACHABLE) {
-            return new PublishOutcome(Result.UNKNOWN, name() + ": no answer");
+            return new PublishOutcome(Result.UNKNOWN, name() + ": no response");
         }
         if (behavior == Behavior.REJECT_UPDATES) {
-            return new PublishOutcome(Result.REJECTED, name() + " was told to refuse updates");
+            return new PublishOutcome(Result.REJECTED, name() + " is configured to reject updates");
         }
         Set<String> seen = new TreeSet<>();
         for (AddressName name : desired.names()) {
@@ -104,14 +104,14 @@ public final class MemoryDns implements DnsProvider {
             }
         }
         return behavior == Behavior.DROP_RESPONSES
-                ? new PublishOutcome(Result.UNKNOWN, name() + ": no answer")
+                ? new PublishOutcome(Result.UNKNOWN, name() + ": no response")
                 : new PublishOutcome(Result.PUBLISHED, "");
     }
 
     @Override
     public synchronized List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
         if (behavior == Behavior.UNREACHABLE) {
-            return List.of(new VerificationResult(name(), VerificationResult.State.UNREACHABLE, "no answer"));
+            return List.of(new VerificationResult(name(), VerificationResult.State.UNREACHABLE, "no response"));
         }
         return List.of(VerificationResult.of(name(), differences(desired)));
     }
@@ -119,8 +119,8 @@ public final class MemoryDns implements DnsProvider {
     @Override
     public synchronized List<Problem> warnings(DesiredRecords desired, Duration timeout) {
         return switch (behavior) {
-            case UNREACHABLE -> List.of(DnsProvider.checkFailed(name() + ": no answer"));
-            case REJECT_UPDATES -> List.of(DnsProvider.checkFailed(name() + " was told to refuse updates"));
+            case UNREACHABLE -> List.of(DnsProvider.checkFailed(name() + ": no response"));
+            case REJECT_UPDATES -> List.of(DnsProvider.checkFailed(name() + " is configured to reject updates"));
             case NORMAL, DROP_RESPONSES -> List.of();
         };
     }

@@ -95,7 +95,7 @@ final class PowerDnsApi {
             if (!patchLock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
                 throw new PowerDnsException(
                         PowerDnsException.Kind.UNKNOWN,
-                        settings.server() + ": another change was under way all the time. It is tried again");
+                        settings.server() + ": timed out waiting for another update. The update will be retried");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -136,9 +136,9 @@ final class PowerDnsApi {
             future.cancel(true);
             throw new PowerDnsException(
                     PowerDnsException.Kind.UNKNOWN,
-                    settings.server() + ": no answer to " + operation + " within "
+                    settings.server() + ": no response to " + operation + " within "
                             + Duration.ofNanos(System.nanoTime() - start).toMillis()
-                            + " ms: see that PowerDNS runs and isn't overloaded");
+                            + " ms: check that PowerDNS is running and not overloaded");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new PowerDnsException(
@@ -153,20 +153,20 @@ final class PowerDnsApi {
             return new PowerDnsException(
                     PowerDnsException.Kind.UNKNOWN,
                     settings.server()
-                            + ": nobody answers at this port: start PowerDNS with webserver=yes and api=yes, or correct api-server");
+                            + ": cannot connect: start PowerDNS with webserver=yes and api=yes, or correct api-server");
         }
         if (cause instanceof SSLException) {
             return new PowerDnsException(
                     PowerDnsException.Kind.REJECTED,
                     settings.server() + ": " + cause.getMessage()
-                            + " (its certificate must be issued by ca-file and name this address)");
+                            + " (its certificate must be issued by a CA in ca-file and contain this address)");
         }
         return new PowerDnsException(
                 PowerDnsException.Kind.UNKNOWN,
-                settings.server() + ": " + operation + " broke: "
+                settings.server() + ": " + operation + " failed: "
                         + (cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage())
                         + (cause instanceof IOException && settings.ca() == null
-                                ? " (does it speak HTTPS? then set ca-file)"
+                                ? " (if the server uses HTTPS, set ca-file)"
                                 : ""));
     }
 
@@ -184,7 +184,7 @@ final class PowerDnsApi {
             return body;
         }
         String errorText = body.path("error").asText(truncate(new String(response.body(), StandardCharsets.UTF_8)));
-        String prefix = settings.server() + " answered " + status + " (" + truncate(errorText.strip()) + ") to "
+        String prefix = settings.server() + " returned " + status + " (" + truncate(errorText.strip()) + ") for "
                 + operation + ": ";
         throw switch (status) {
             case 401, 403 ->
@@ -199,14 +199,14 @@ final class PowerDnsApi {
             case 409, 413, 422 ->
                 new PowerDnsException(
                         PowerDnsException.Kind.CONTENT_REJECTED,
-                        prefix + "nothing was changed. Remove what stands in the way, e.g. a CNAME at the name");
+                        prefix + "nothing was changed. Remove the conflicting record, e.g. a CNAME at the name");
             default ->
                 status >= 500
                         ? new PowerDnsException(
                                 PowerDnsException.Kind.UNKNOWN,
-                                prefix + "it couldn't write. Look into its log, for a full disk or a locked database."
-                                        + " It is tried again")
-                        : new PowerDnsException(PowerDnsException.Kind.REJECTED, prefix + "look into its log");
+                                prefix + "server error. Check the PowerDNS log for a full disk or a locked database."
+                                        + " The request will be retried")
+                        : new PowerDnsException(PowerDnsException.Kind.REJECTED, prefix + "check the PowerDNS log");
         };
     }
 

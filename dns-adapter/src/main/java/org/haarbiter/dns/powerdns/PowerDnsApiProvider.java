@@ -71,7 +71,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         try {
             this.zone = Name.fromString(settings.zone(), Name.root);
         } catch (TextParseException e) {
-            throw new IllegalArgumentException("the settings were checked, yet: " + e.getMessage(), e);
+            throw new IllegalArgumentException("invalid zone name in validated settings: " + e.getMessage(), e);
         }
         this.api = new PowerDnsApi(settings);
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), EPOCH_TTL_SECONDS);
@@ -151,14 +151,14 @@ public final class PowerDnsApiProvider implements DnsProvider {
 
         GroupRecords records() {
             if (records == null) {
-                throw new IllegalStateException("what can't stand in the zone has its outcome");
+                throw new IllegalStateException("an invalid group has no records and must already have an outcome");
             }
             return records;
         }
 
         PublishOutcome outcome() {
             if (outcome == null) {
-                throw new IllegalStateException("neither written nor refused: " + desired.group());
+                throw new IllegalStateException("neither written nor rejected: " + desired.group());
             }
             return outcome;
         }
@@ -234,7 +234,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
     private PowerDnsException unreadable(String subject, IOException cause) {
         return new PowerDnsException(
                 PowerDnsException.Kind.REJECTED,
-                settings.server() + ": " + subject + " can't be read: " + cause.getMessage()
+                settings.server() + ": " + subject + " cannot be parsed: " + cause.getMessage()
                         + " (correct it in PowerDNS)");
     }
 
@@ -281,8 +281,8 @@ public final class PowerDnsApiProvider implements DnsProvider {
             PublishOutcome outcome = e.kind() == PowerDnsException.Kind.UNKNOWN
                     ? new PublishOutcome(
                             Result.UNKNOWN,
-                            e.message() + ". The change may yet be applied; where it takes back a newer one, the next"
-                                    + " regular read-back puts that right")
+                            e.message() + ". The update may still be applied; if it overwrites a newer one, the next"
+                                    + " periodic read-back repairs the records")
                     : toOutcome(e);
             updates.forEach(update -> update.outcome = outcome);
         }
@@ -329,7 +329,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
         } catch (PowerDnsException e) {
             notifyPending.set(true);
             throw new PowerDnsException(
-                    e.kind(), "the zone has changed, and its secondaries couldn't be told: " + e.message());
+                    e.kind(), "the zone was updated, but its secondaries could not be notified: " + e.message());
         }
     }
 
@@ -359,7 +359,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
                 warnings.add(Problem.warning(
                         ProblemCode.DNS_SERIAL_NOT_INCREASED,
                         "SOA-EDIT-API is '" + soaEditApi + "' in zone " + zone + " and should be DEFAULT or INCREASE."
-                                + " The serial number does not grow, so secondaries copy nothing.",
+                                + " The serial does not increase, so secondaries do not transfer changes.",
                         "Run: pdnsutil set-meta " + zone.toString(true) + " SOA-EDIT-API INCREASE"));
             }
             for (Record record : fetchRecords(Set.of(zone), deadline)

@@ -55,7 +55,8 @@ public record PowerDnsApiSettings(
                     "api-server-id: '" + serverId + "' (must be letters, digits, '.', '_' or '-'; localhost is usual)");
         }
         if (!API_KEY.matcher(apiKey).matches()) {
-            errors.add("api-key-file: its text (must be one word of visible ASCII characters, PowerDNS' api-key)");
+            errors.add(
+                    "api-key-file: invalid content (must be PowerDNS' api-key: printable ASCII characters without spaces)");
         }
         if (!errors.isEmpty()) {
             throw new IllegalArgumentException(String.join("\n", errors));

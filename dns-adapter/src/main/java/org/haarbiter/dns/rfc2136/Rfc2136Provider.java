@@ -82,7 +82,7 @@ public final class Rfc2136Provider implements DnsProvider {
                             Base64.getDecoder().decode(settings.secret().strip()), settings.algorithm()),
                     clock);
         } catch (TextParseException e) {
-            throw new IllegalArgumentException("the settings were checked, yet: " + e.getMessage(), e);
+            throw new IllegalArgumentException("invalid name in validated settings: " + e.getMessage(), e);
         }
         this.interpreter = new UpdateReplyInterpreter(settings, clock);
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), settings.epochTtlSeconds());

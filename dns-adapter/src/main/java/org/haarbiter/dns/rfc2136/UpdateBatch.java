@@ -65,14 +65,14 @@ final class UpdateBatch {
 
         GroupRecords records() {
             if (records == null) {
-                throw new IllegalStateException("what can't stand in the zone has its outcome");
+                throw new IllegalStateException("an invalid group has no records and must already have an outcome");
             }
             return records;
         }
 
         PublishedState published() {
             if (published == null) {
-                throw new IllegalStateException("looked at, and yet it isn't known what the zone holds");
+                throw new IllegalStateException("the published state is still unknown after reading the zone");
             }
             return published;
         }
@@ -299,8 +299,8 @@ final class UpdateBatch {
         return new PublishOutcome(
                 Result.UNKNOWN,
                 interpreter.outcome(reply).detail() + timeoutText
-                        + ". The update may yet be applied, which harms nothing: it applies only to the epoch it was made"
-                        + " for. See that the server runs and isn't overloaded");
+                        + ". The update may still be applied; this is safe because it is conditional on the epoch."
+                        + " Check that the server is running and not overloaded");
     }
 
     private PublishOutcome outcome(GroupUpdate group) {
@@ -313,13 +313,13 @@ final class UpdateBatch {
         if (group.maxBatchSize < Integer.MAX_VALUE) {
             return new PublishOutcome(
                     Result.UNKNOWN,
-                    server + " refused an update of several groups, and " + timeout.toMillis()
-                            + " ms were too short to find out for which of them. It is tried again");
+                    server + " rejected a batched update, and the offending group was not identified within "
+                            + timeout.toMillis() + " ms. The update will be retried");
         }
         return new PublishOutcome(
                 Result.UNKNOWN,
                 group.records().epochName()
-                        + " was changed by others under each try. See that only one cluster of masters"
+                        + " was changed concurrently during every attempt. Check that only one arbiter cluster"
                         + " writes to zone " + settings.zone()
                         + ", and that update-server is one server, not several"
                         + " behind one address");

@@ -82,9 +82,10 @@ final class UpdateReplyInterpreter {
         int rcode = message.getHeader().getRcode();
         boolean signed = reply.kind() == DnsReply.Kind.ANSWERED;
         if (!signed && !isRejection(rcode)) {
-            return unknown(server + " answered " + Rcode.string(rcode) + " without a valid signature: it counts as no"
-                    + " answer. Either somebody forges answers, or something on the way strips signatures, or the"
-                    + " server's key " + settings.keyName() + " has another secret");
+            return unknown(
+                    server + " returned " + Rcode.string(rcode) + " without a valid signature, so the response was"
+                            + " ignored. Either it was forged, a middlebox strips signatures, or the"
+                            + " server's key " + settings.keyName() + " has a different secret");
         }
         TSIGRecord signature = message.getTSIG();
         int keyError = signature == null ? Rcode.NOERROR : signature.getError();
@@ -95,60 +96,60 @@ final class UpdateReplyInterpreter {
             case Rcode.REFUSED ->
                 rejected(
                         signed
-                                ? server + " answered REFUSED to key " + settings.keyName()
+                                ? server + " returned REFUSED for key " + settings.keyName()
                                         + ": allow it to change A, AAAA and"
                                         + " TXT records of " + settings.zone() + " (BIND: update-policy { grant "
                                         + withoutTrailingDot(settings.keyName())
-                                        + " zonesub A AAAA TXT; }; PowerDNS: TSIG-ALLOW-DNSUPDATE), and see that this is"
-                                        + " the zone's primary, not a secondary, and that names of addresses hold no"
+                                        + " zonesub A AAAA TXT; }; PowerDNS: TSIG-ALLOW-DNSUPDATE), and check that this is"
+                                        + " the zone's primary, not a secondary, and that address names contain no"
                                         + " underscore (BIND: check-names)"
-                                : server + " answered REFUSED, unsigned: " + keyRemedy()
-                                        + ", that updates from this machine are allowed (PowerDNS: dnsupdate=yes,"
+                                : server + " returned an unsigned REFUSED: " + keyRemedy()
+                                        + ", that updates from this host are allowed (PowerDNS: dnsupdate=yes,"
                                         + " allow-dnsupdate-from, TSIG-ALLOW-DNSUPDATE), and that it serves zone "
                                         + settings.zone());
             case Rcode.NOTAUTH ->
                 rejected(
                         signed
-                                ? server + " answered NOTAUTH: it isn't the primary of zone " + settings.zone()
+                                ? server + " returned NOTAUTH: it is not the primary of zone " + settings.zone()
                                         + " Correct update-server or zone"
-                                : server + " answered NOTAUTH, unsigned: " + keyRemedy()
+                                : server + " returned an unsigned NOTAUTH: " + keyRemedy()
                                         + ", and that it is the primary of zone " + settings.zone());
             case Rcode.NOTZONE ->
-                rejected(server + " answered NOTZONE: a name lies outside zone " + settings.zone()
+                rejected(server + " returned NOTZONE: a name is outside zone " + settings.zone()
                         + ". Nothing was changed. Correct the group's names");
             case Rcode.FORMERR ->
                 rejected(server
-                        + " answered FORMERR: it doesn't understand the update. Nothing was changed. See that it is"
-                        + " a server with RFC 2136 updates, and look into its log");
+                        + " returned FORMERR: it cannot parse the update. Nothing was changed. Check that it supports"
+                        + " RFC 2136 updates, and check its log");
             case Rcode.NOTIMP ->
-                rejected(server + " answered NOTIMP: it doesn't take dynamic updates. Switch them on for zone "
+                rejected(server + " returned NOTIMP: it does not accept dynamic updates. Enable them for zone "
                         + settings.zone() + ", or correct update-server");
             case Rcode.SERVFAIL ->
                 unknown(server
-                        + " answered SERVFAIL: it couldn't write. Look for a full disk, a directory that is missing or that it may not"
-                        + " write to, or a zone that failed to load; its log says which. It is tried again");
+                        + " returned SERVFAIL: it could not write the update. Check its log for a full disk, a missing or unwritable"
+                        + " directory, or a zone that failed to load. The update will be retried");
             default ->
-                rejected(server + " answered " + Rcode.string(rcode)
-                        + ", which is no usual answer to an update. Look into" + " its log");
+                rejected(server + " returned " + Rcode.string(rcode)
+                        + ", which is unexpected for an update. Check its log");
         };
     }
 
     private String describeKeyError(HostPort server, int keyError, @Nullable TSIGRecord signature) {
         return switch (keyError) {
             case Rcode.BADKEY ->
-                server + " doesn't know key " + settings.keyName() + " with " + settings.algorithm()
-                        + ", or allows it nothing in zone " + settings.zone()
-                        + " (BADKEY). Give the server a key of this name and algorithm (Knot: and the zone, on its primary,"
+                server + " does not know key " + settings.keyName() + " with " + settings.algorithm()
+                        + ", or denies it access to zone " + settings.zone()
+                        + " (BADKEY). Configure a key with this name and algorithm on the server (Knot: also give the zone, on its primary,"
                         + " an acl with this key and action [update, query]), or correct key-file and algorithm here";
             case Rcode.BADSIG ->
-                server + " has another secret for key " + settings.keyName() + " (BADSIG). Copy the secret from the"
+                server + " has a different secret for key " + settings.keyName() + " (BADSIG). Copy the secret from the"
                         + " server's key block";
             case Rcode.BADTIME ->
-                server + " refuses the time of the signature (BADTIME): its clock is " + describeClockOffset(signature)
-                        + ". Set both clocks by NTP; at most 300 s of difference are allowed";
+                server + " rejected the signature time (BADTIME): its clock is " + describeClockOffset(signature)
+                        + ". Synchronize both clocks with NTP; the maximum skew is 300 s";
             default ->
-                server + " refuses the signature of key " + settings.keyName() + " (" + Rcode.TSIGstring(keyError)
-                        + "). Look into its log";
+                server + " rejected the signature of key " + settings.keyName() + " (" + Rcode.TSIGstring(keyError)
+                        + "). Check its log";
         };
     }
 

@@ -224,10 +224,10 @@ public final class AuthoritativeServer implements AutoCloseable {
         future.awaitUninterruptibly();
         if (!future.isSuccess()) {
             throw new IOException(
-                    "dns server: can't listen on " + transport + " "
+                    "dns server: cannot listen on " + transport + " "
                             + address.getAddress().getHostAddress() + " port "
                             + address.getPort() + ": " + future.cause().getMessage()
-                            + " (must be an address of this machine and a port nobody uses; below 1024 needs"
+                            + " (must be a local address and a free port; a port below 1024 needs"
                             + " CAP_NET_BIND_SERVICE)",
                     future.cause());
         }
@@ -293,7 +293,7 @@ public final class AuthoritativeServer implements AutoCloseable {
         return new ServeOutcome(
                 ServeOutcome.Result.OLDER,
                 "zone " + contents.origin() + ": serial " + contents.serial() + " (must be newer than "
-                        + served.serial() + ", which is served with other contents)");
+                        + served.serial() + ", which is served with different contents)");
     }
 
     /**
@@ -303,7 +303,7 @@ public final class AuthoritativeServer implements AutoCloseable {
      */
     public synchronized void markNotCaughtUp(String message) {
         if (message.isBlank()) {
-            throw new IllegalArgumentException("sentence: blank (must say why)");
+            throw new IllegalArgumentException("message: blank (must give the reason)");
         }
         ready = false;
         catalog = catalog.notReadyReason(message.substring(0, Math.min(MAX_MESSAGE_CHARS, message.length())));

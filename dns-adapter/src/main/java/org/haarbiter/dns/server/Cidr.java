@@ -31,7 +31,7 @@ public record Cidr(long high, long low, int prefixBits) {
         }
         if (network.high != (network.high & highMask(network.prefixBits))
                 || network.low != (network.low & lowMask(network.prefixBits))) {
-            throw new IllegalArgumentException("'" + text + "' (has bits set behind the first "
+            throw new IllegalArgumentException("'" + text + "' (has host bits set after the first "
                     + text.substring(text.indexOf('/') + 1) + "; must be the first address of the network)");
         }
         return network;

@@ -147,7 +147,7 @@ public record DnsServerSettings(
             errors.add(new ValidationError(
                     "cookie secret",
                     cookieSecret.length() + " characters",
-                    "must be 32 hexadecimal digits; make them with: openssl rand -hex 16"));
+                    "must be 32 hexadecimal digits; generate them with: openssl rand -hex 16"));
         }
         checkZones(zones, keys, errors);
         checkRegions(regions, regionsFile, errors);
@@ -206,8 +206,8 @@ public record DnsServerSettings(
                 errors.add(new ValidationError(
                         "listen",
                         endpoint.toString(),
-                        "must be an address of this machine, IPv4 or IPv6; where it has several, list each that"
-                                + " clients ask: answers must come from the address that was asked"));
+                        "must be a specific local IPv4 or IPv6 address; on a multihomed host, list each address that"
+                                + " clients query, because responses must come from the queried address"));
             }
         }
     }
@@ -260,7 +260,7 @@ public record DnsServerSettings(
     private static void checkRegions(List<String> regions, @Nullable Path file, List<ValidationError> errors) {
         if (regions.size() > MAX_REGIONS || regions.stream().distinct().count() < regions.size()) {
             errors.add(new ValidationError(
-                    "regions", regions.toString(), "must be at most " + MAX_REGIONS + ", each once"));
+                    "regions", regions.toString(), "must be at most " + MAX_REGIONS + ", without duplicates"));
         }
         for (String region : regions) {
             if (!NameSyntax.NAME.matcher(region).matches()) {
@@ -272,8 +272,8 @@ public record DnsServerSettings(
             errors.add(
                     file == null
                             ? new ValidationError(
-                                    "regions-file", "missing", "must say which networks are in which of " + regions)
-                            : new ValidationError("regions", "none", "must list those that stand in " + file));
+                                    "regions-file", "missing", "must map networks to the regions " + regions)
+                            : new ValidationError("regions", "none", "must list the regions used in " + file));
         }
     }
 
@@ -352,13 +352,16 @@ public record DnsServerSettings(
                 Credentials credentials = Credentials.read(file);
                 TsigKey tsigKey = new TsigKey(credentials.user(), algorithm, credentials.password());
                 key.check(
-                        keys.put(tsigKey.name(), tsigKey) == null, "key-file", file, "must hold a key of another name");
+                        keys.put(tsigKey.name(), tsigKey) == null,
+                        "key-file",
+                        file,
+                        "must contain a key with a unique name");
             } catch (SettingsException e) {
                 key.check(
                         false,
                         "key-file",
                         file,
-                        "must hold 'user: KEY-NAME' and 'password: SECRET': " + e.getMessage());
+                        "must contain 'user: KEY-NAME' and 'password: SECRET': " + e.getMessage());
             } catch (IllegalArgumentException e) {
                 key.check(false, "key-file", file, String.valueOf(e.getMessage()));
             }
@@ -402,7 +405,7 @@ public record DnsServerSettings(
             if (SECRET.matcher(secret).matches()) {
                 return secret;
             }
-            section.check(false, "cookie-secret-file", file, "must hold 32 hexadecimal digits and nothing else");
+            section.check(false, "cookie-secret-file", file, "must contain exactly 32 hexadecimal digits");
         } catch (SettingsException e) {
             section.check(false, "cookie-secret-file", file, String.valueOf(e.getMessage()));
         }

@@ -43,10 +43,10 @@ final class DnsWarningLog {
     void internalError(String context, Throwable error) {
         throttle.tryAcquire(Kind.INTERNAL_ERROR, ticker.nanos())
                 .ifPresent(suppressed ->
-                        log.error("dns server: {}: a defect{}", context, suppressedSuffix(suppressed), error));
+                        log.error("dns server: {}: internal error{}", context, suppressedSuffix(suppressed), error));
     }
 
     private static String suppressedSuffix(long suppressed) {
-        return suppressed == 0 ? "" : " (" + suppressed + " more of this kind since the last line)";
+        return suppressed == 0 ? "" : " (" + suppressed + " similar messages suppressed)";
     }
 }

@@ -135,7 +135,7 @@ final class NotifySender {
             }
             if (source == null) {
                 throw new IOException("secondary " + secondary.address + " of " + secondary.zone
-                        + ": no address of its family among listen (must be one to send from)");
+                        + ": listen has no address of the same family (one is needed as the NOTIFY source address)");
             }
             ChannelFuture bound = new Bootstrap()
                     .group(loop)
@@ -144,7 +144,8 @@ final class NotifySender {
                     .bind(source, 0)
                     .awaitUninterruptibly();
             if (!bound.isSuccess()) {
-                throw new IOException("notifications: can't send from " + source + ": " + bound.cause(), bound.cause());
+                throw new IOException(
+                        "cannot send NOTIFY messages from " + source + ": " + bound.cause(), bound.cause());
             }
             channels.put(ipv6, bound.channel());
         }
@@ -199,7 +200,7 @@ final class NotifySender {
         ZoneContents contents = secondary.contents;
         Channel channel = channels.get(secondary.socketAddress.getAddress().getAddress().length == 16);
         if (contents == null || channel == null) {
-            throw new IllegalStateException("notification of " + secondary.zone + " before the start");
+            throw new IllegalStateException("NOTIFY for " + secondary.zone + " before start()");
         }
         secondary.inFlightSerial = contents.serial();
         Message message = buildNotify(contents, secondary.id);
@@ -216,7 +217,7 @@ final class NotifySender {
                         metrics.sendFailures.increment();
                         warnings.warn(
                                 DnsWarningLog.Kind.NOTIFY,
-                                () -> "notification of " + secondary.address + " can't be sent: " + future.cause());
+                                () -> "cannot send a NOTIFY to " + secondary.address + ": " + future.cause());
                     }
                 });
         metrics.notifiesSent.increment();
@@ -255,8 +256,8 @@ final class NotifySender {
         }
         recordFailure(
                 secondary,
-                "didn't acknowledge a notification in " + RETRY_DELAYS_MILLIS.length
-                        + " attempts; the next change is told again, and it looks by itself after the SOA record's refresh");
+                "did not acknowledge a NOTIFY after " + RETRY_DELAYS_MILLIS.length
+                        + " attempts; it will be notified of the next change, and polls after the SOA refresh interval");
     }
 
     private void recordFailure(Secondary secondary, String reason) {
@@ -282,9 +283,9 @@ final class NotifySender {
         if (message.getHeader().getRcode() != Rcode.NOERROR) {
             recordFailure(
                     secondary,
-                    "answered " + Rcode.string(message.getHeader().getRcode())
-                            + " to a notification (see that it holds the zone, and takes notifications from here,"
-                            + " with the key " + (secondary.key == null ? "none" : "of the settings") + ")");
+                    "returned " + Rcode.string(message.getHeader().getRcode())
+                            + " for a NOTIFY (check that it serves the zone and accepts NOTIFY messages from this host,"
+                            + " with " + (secondary.key == null ? "no key" : "the configured key") + ")");
             return;
         }
         secondary.acknowledgedSerial = secondary.inFlightSerial;
@@ -319,7 +320,7 @@ final class NotifySender {
                         metrics.malformed.increment();
                         warnings.warn(
                                 DnsWarningLog.Kind.MALFORMED,
-                                () -> "reply of " + secondary.address + " to a notification: " + e.getMessage());
+                                () -> "malformed NOTIFY reply from " + secondary.address + ": " + e.getMessage());
                     }
                     return;
                 }
@@ -330,7 +331,7 @@ final class NotifySender {
         public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
             // Typically ICMP port unreachable; the retry timer resends the NOTIFY.
             metrics.sendFailures.increment();
-            warnings.warn(DnsWarningLog.Kind.NOTIFY, () -> "notifications: " + error);
+            warnings.warn(DnsWarningLog.Kind.NOTIFY, () -> "NOTIFY socket error: " + error);
         }
     }
 }

@@ -41,7 +41,7 @@ final class QueryResponder {
     private static final int MAX_ALIASES = 8;
     private static final byte[] NO_TEXT = new byte[0];
     private static final byte[] NO_CONTENTS =
-            "this server has no contents of the zone yet".getBytes(StandardCharsets.UTF_8);
+            "this server has not loaded the zone yet".getBytes(StandardCharsets.UTF_8);
 
     private static final byte[] VERSION = "HA Arbiter".getBytes(StandardCharsets.US_ASCII);
     private static final byte[] VERSION_BIND = WireName.of("version.bind.");

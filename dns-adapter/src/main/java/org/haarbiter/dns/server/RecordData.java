@@ -29,7 +29,7 @@ public sealed interface RecordData {
             case SRV -> Service.parse(value);
         };
         if (data.type() != type) {
-            throw new IllegalArgumentException("'" + value + "' (must be what an " + type + " record holds)");
+            throw new IllegalArgumentException("'" + value + "' (must be valid " + type + " record data)");
         }
         String error = data.validate();
         if (error != null) {

@@ -160,7 +160,7 @@ final class RegionTable {
                 Cidr network = Cidr.parse(tokens[0]);
                 Integer earlierLine = lineOf.putIfAbsent(network, i + 1);
                 if (earlierLine != null) {
-                    errors.add(prefix + tokens[0] + " (stands in line " + earlierLine + " too; must stand once)");
+                    errors.add(prefix + tokens[0] + " (duplicates line " + earlierLine + "; must be listed once)");
                 }
                 networks.put(network, regions.number(tokens[1]));
             } catch (IllegalArgumentException e) {

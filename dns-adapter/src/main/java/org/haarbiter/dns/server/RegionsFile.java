@@ -70,11 +70,11 @@ final class RegionsFile {
             RegionTable table = parse(version);
             onChange.accept(table);
             failure = "";
-            LOG.info("regions file {}: read again, {} ranges of addresses", file, table.rangeCount());
+            LOG.info("regions file {}: reloaded, {} address ranges", file, table.rangeCount());
         } catch (IOException e) {
             String message = String.valueOf(e.getMessage());
             if (!message.equals(failure)) {
-                LOG.warn("{}\nThe regions that were read before are kept", message);
+                LOG.warn("{}\nThe previously loaded regions remain in effect", message);
             }
             failure = message;
         }
@@ -90,7 +90,7 @@ final class RegionsFile {
             BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
             return new Version(attributes.lastModifiedTime(), attributes.size(), attributes.fileKey());
         } catch (IOException e) {
-            throw new IOException("regions-file: " + file + ": can't be read: " + e, e);
+            throw new IOException("regions-file: " + file + ": cannot be read: " + e, e);
         }
     }
 
@@ -104,7 +104,7 @@ final class RegionsFile {
         } catch (IllegalArgumentException e) {
             throw new IOException("regions-file: " + file + ": " + e.getMessage(), e);
         } catch (IOException e) {
-            throw new IOException("regions-file: " + file + ": can't be read as UTF-8: " + e, e);
+            throw new IOException("regions-file: " + file + ": cannot be read as UTF-8: " + e, e);
         }
     }
 }

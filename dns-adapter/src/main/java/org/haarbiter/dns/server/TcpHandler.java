@@ -125,7 +125,9 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
         if (server.unreadBytes().addAndGet(bytes + ANSWER_OVERHEAD_BYTES) > MAX_UNREAD_BYTES) {
             server.metrics().sendFailures.increment();
             server.warnings()
-                    .warn(DnsWarningLog.Kind.SEND_FAILURE, () -> client + " asks on and reads no answers; closed");
+                    .warn(
+                            DnsWarningLog.Kind.SEND_FAILURE,
+                            () -> client + " sends queries without reading the responses; closed");
             context.close();
             releaseUnread();
         }
@@ -177,7 +179,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
                 throw new IOException(client + " read nothing for " + SEND_TIMEOUT_SECONDS + " s; closed");
             }
             if (future.isDone() && !future.isSuccess()) {
-                throw new IOException("can't send to " + client + ": " + future.cause(), future.cause());
+                throw new IOException("cannot send to " + client + ": " + future.cause(), future.cause());
             }
         }
 

@@ -153,7 +153,7 @@ final class TransferHandler implements AutoCloseable {
                     handedOff = work.getAsBoolean();
                 } catch (RuntimeException e) {
                     metrics.internalErrors.increment();
-                    warnings.internalError("query of " + client, e);
+                    warnings.internalError("query from " + client, e);
                 } finally {
                     if (!handedOff) {
                         connection.done();
@@ -164,8 +164,8 @@ final class TransferHandler implements AutoCloseable {
             metrics.overloadDropped.increment();
             warnings.warn(
                     DnsWarningLog.Kind.OVERLOAD,
-                    () -> "query of " + client + " dropped: " + MAX_QUEUED + " signed ones wait, or " + MAX_TRANSFERS
-                            + " transfers are under way");
+                    () -> "query from " + client + " dropped: " + MAX_QUEUED + " signed queries are queued, or "
+                            + MAX_TRANSFERS + " transfers are in progress");
             connection.done();
         }
     }
@@ -239,9 +239,9 @@ final class TransferHandler implements AutoCloseable {
         metrics.badSignatures.increment();
         warnings.warn(
                 DnsWarningLog.Kind.BAD_SIGNATURE,
-                () -> "query of " + client + " signed with key " + signature.getName() + " ("
+                () -> "query from " + client + " signed with key " + signature.getName() + " ("
                         + signature.getAlgorithm() + "): " + Rcode.TSIGstring(tsigError)
-                        + " (BADKEY: the key isn't known here; BADSIG: it has another secret; BADTIME: the clocks differ"
+                        + " (BADKEY: unknown key; BADSIG: different secret; BADTIME: the clocks differ"
                         + " by more than 300 s)");
         byte[] rejection = emptyResponse(query, WireFormat.NOTAUTH);
         if (tsigError == Rcode.BADTIME && key != null) {
@@ -336,7 +336,7 @@ final class TransferHandler implements AutoCloseable {
                 metrics.failedTransfers.increment();
                 warnings.warn(
                         DnsWarningLog.Kind.FAILED_TRANSFER,
-                        () -> "transfer of " + name + " to " + client + " broke off after " + writer.sentBytes()
+                        () -> "transfer of " + name + " to " + client + " failed after " + writer.sentBytes()
                                 + " bytes: " + e.getMessage());
             }
             return false;
@@ -357,7 +357,7 @@ final class TransferHandler implements AutoCloseable {
             metrics.rejectedTransfers.increment();
             warnings.warn(
                     DnsWarningLog.Kind.DENIED_TRANSFER,
-                    () -> "transfer of " + name + " to " + client + " refused: "
+                    () -> "transfer of " + name + " to " + client + " denied: "
                             + (key == null ? "unsigned, and not from transfer-networks" : "signed with " + key.name())
                             + " (transfer-keys are " + zoneSettings.transferKeys() + ")");
             return WireFormat.REFUSED;

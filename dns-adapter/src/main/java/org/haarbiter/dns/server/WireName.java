@@ -103,7 +103,7 @@ final class WireName {
         for (int i = 0; i < labels.length; i++) {
             boolean isWildcard = allowWildcard && i == 0 && labels[i].equals("*");
             if (!isWildcard && !LABEL.matcher(labels[i]).matches()) {
-                return "'" + absolute + "' (must be labels of 1 to 63 letters, digits, '-' or '_', with dots between)";
+                return "'" + absolute + "' (must be labels of 1 to 63 letters, digits, '-' or '_', separated by dots)";
             }
         }
         if (absolute.length() + 1 > MAX_BYTES) {

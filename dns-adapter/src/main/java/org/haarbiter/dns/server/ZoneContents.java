@@ -210,7 +210,7 @@ public final class ZoneContents {
          */
         public ZoneContents build() {
             if (built) {
-                throw new IllegalStateException("zone " + origin + ": contents were built (a builder builds once)");
+                throw new IllegalStateException("zone " + origin + ": build() was already called");
             }
             built = true;
             if (!errors.isEmpty()) {
@@ -229,7 +229,7 @@ public final class ZoneContents {
             checkRange("soa minimum-seconds", authority.minimumSeconds(), 0, MAX_TTL_SECONDS);
             checkRange("soa ttl-seconds", authority.ttlSeconds(), 0, MAX_TTL_SECONDS);
             if (nameServers.isEmpty()) {
-                errors.add("name-servers: none (must name every server of the zone)");
+                errors.add("name-servers: none (must list every server of the zone)");
             }
             nameServers.forEach(server -> checkName("name-servers", server));
         }
@@ -240,15 +240,15 @@ public final class ZoneContents {
 
         private void check(String name, List<RecordSet> sets) {
             if (name.endsWith(".")) {
-                errors.add(name + ": (must be relative to " + origin + ", without a final dot)");
+                errors.add(name + ": (must be relative to " + origin + ", without a trailing dot)");
                 return;
             }
             addError(name, WireName.validate(WireName.absolute(name, origin), true));
             if (name.equals(STATE_NAME)) {
-                errors.add(name + ": (is made by the server itself; must be another name)");
+                errors.add(name + ": (is reserved by the server; must be another name)");
             }
             if (sets.isEmpty()) {
-                errors.add(name + ": no records (must have one or more, or not stand in the zone)");
+                errors.add(name + ": no records (must have one or more, or be removed from the zone)");
             }
             EnumSet<RecordType> types = EnumSet.noneOf(RecordType.class);
             for (RecordSet set : sets) {
@@ -258,7 +258,7 @@ public final class ZoneContents {
                 checkSet(name, set);
             }
             if (types.contains(RecordType.CNAME) && (types.size() > 1 || name.equals("@"))) {
-                errors.add(name + ": CNAME beside other records (must stand alone, and not at the zone itself)");
+                errors.add(name + ": CNAME with other records (must be the only record, and not at the zone apex)");
             }
         }
 
@@ -299,7 +299,7 @@ public final class ZoneContents {
         private void checkWeights(String subject, List<RecordData> records, Map<RecordData, Integer> weights) {
             if (!weights.keySet().equals(new HashSet<>(records))
                     || weights.values().stream().anyMatch(weight -> weight < 1 || weight > MAX_WEIGHT)) {
-                errors.add(subject + ": shares " + weights + " (must be 1 to " + MAX_WEIGHT + " for each record)");
+                errors.add(subject + ": weights " + weights + " (must be 1 to " + MAX_WEIGHT + " for each record)");
             }
         }
 

@@ -68,7 +68,7 @@ final class ManagedBlock {
                     block.parseRecord(line);
                 }
             } catch (IOException | IllegalArgumentException e) {
-                throw new IOException("the line '" + line + "' isn't the arbiter's (" + e.getMessage() + ")", e);
+                throw new IOException("invalid line '" + line + "' in the managed block (" + e.getMessage() + ")", e);
             }
         }
         return block;

@@ -150,7 +150,7 @@ final class ManagedFile {
         }
         if (from < 0 || to < from) {
             throw new IOException("it must have one line '" + beginMarker + "' and after it one line '" + endMarker
-                    + "'. Correct that, or remove both and what is between them: the next update writes it anew");
+                    + "'. Fix the markers, or delete them and the lines between: the next update recreates the block");
         }
         return new Content(lines.subList(0, from), lines.subList(from + 1, to), lines.subList(to + 1, lines.size()));
     }
@@ -166,7 +166,7 @@ final class ManagedFile {
 
     private void write(Path file, Content content, ManagedBlock block) throws IOException {
         List<String> lines = new ArrayList<>(content.before());
-        lines.add(beginMarker + " (written by the masters; changes by hand in here are lost)");
+        lines.add(beginMarker + " (written by the masters; manual edits in this block are overwritten)");
         lines.addAll(block.lines(soa, clock));
         lines.add(endMarker);
         lines.addAll(content.after());
@@ -195,7 +195,7 @@ final class ManagedFile {
     private static Path directory(Path file) {
         Path directory = file.getParent();
         if (directory == null) {
-            throw new IllegalStateException(file + " is absolute");
+            throw new IllegalStateException(file + " has no parent directory");
         }
         return directory;
     }
@@ -219,12 +219,12 @@ final class ManagedFile {
             }
         } catch (IOException e) {
             throw new IOException(
-                    "it belongs to " + original.owner().getName() + ":"
+                    "it is owned by " + original.owner().getName() + ":"
                             + original.group().getName()
                             + ", and this process, " + current.owner().getName()
-                            + ", can't make another file that does (chown it to "
+                            + ", cannot create a replacement with that owner (chown it to "
                             + current.owner().getName()
-                            + ", and let ha-master's user be a member of its group)",
+                            + ", and add ha-master's user to its group)",
                     e);
         }
         view.setPermissions(original.permissions());
@@ -237,7 +237,7 @@ final class ManagedFile {
                     + " (ha-master's user must be able to write the file and its directory)";
         }
         if (e instanceof NoSuchFileException) {
-            return configuredPath + ": its directory doesn't exist (make it, writable for ha-master's user)";
+            return configuredPath + ": its directory does not exist (create it, writable by ha-master's user)";
         }
         return configuredPath + ": " + e.getMessage();
     }

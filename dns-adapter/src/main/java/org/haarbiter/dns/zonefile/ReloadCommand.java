@@ -47,18 +47,18 @@ final class ReloadCommand {
                     .redirectOutput(output.toFile())
                     .start();
             if (!process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
-                return description + " hasn't ended after " + timeout.toMillis()
-                        + " ms and was killed: see why it hangs, or raise reload-timeout-millis";
+                return description + " timed out after " + timeout.toMillis()
+                        + " ms and was killed: find out why it hangs, or raise reload-timeout-millis";
             }
             return process.exitValue() == 0
                     ? null
-                    : description + " ended with " + process.exitValue() + ": " + readExcerpt(output)
+                    : description + " exited with code " + process.exitValue() + ": " + readExcerpt(output)
                             + " (run it as ha-master's user to see why)";
         } catch (IOException e) {
-            return description + " can't be run: " + e.getMessage();
+            return description + " cannot be run: " + e.getMessage();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return description + " was cut short: this process is stopping";
+            return description + " was interrupted: this process is stopping";
         } finally {
             if (process != null) {
                 process.descendants().forEach(ProcessHandle::destroyForcibly);
@@ -71,7 +71,7 @@ final class ReloadCommand {
     private static String readExcerpt(Path output) throws IOException {
         try (InputStream in = Files.newInputStream(output)) {
             String text = new String(in.readNBytes(MAX_QUOTED_BYTES), StandardCharsets.UTF_8).strip();
-            return text.isEmpty() ? "it said nothing" : text.replaceAll("\\s+", " ");
+            return text.isEmpty() ? "no output" : text.replaceAll("\\s+", " ");
         }
     }
 

@@ -54,7 +54,7 @@ public final class ZoneFileProvider implements DnsProvider {
         try {
             this.zone = Name.fromString(settings.zone(), Name.root);
         } catch (TextParseException e) {
-            throw new IllegalArgumentException("the settings were checked, yet: " + e.getMessage(), e);
+            throw new IllegalArgumentException("invalid zone name in validated settings: " + e.getMessage(), e);
         }
         this.file = new ManagedFile(settings, zone, clock);
         this.reload = new ReloadCommand(settings.reloadCommand(), Duration.ofMillis(settings.reloadTimeoutMillis()));
@@ -97,7 +97,7 @@ public final class ZoneFileProvider implements DnsProvider {
             return outcomes;
         }
         PublishOutcome notReloaded = new PublishOutcome(
-                Result.UNKNOWN, settings.file() + " was written, but " + error + ". It is run again");
+                Result.UNKNOWN, settings.file() + " was written, but " + error + ". The command will be retried");
         return outcomes.stream()
                 .map(outcome -> outcome.result() == Result.PUBLISHED ? notReloaded : outcome)
                 .toList();
@@ -186,7 +186,7 @@ public final class ZoneFileProvider implements DnsProvider {
             return new VerificationResult(location, comparison.state(), comparison.detail());
         } catch (IllegalArgumentException e) {
             return new VerificationResult(
-                    location, VerificationResult.State.DIFFERS, "can't hold this: " + e.getMessage());
+                    location, VerificationResult.State.DIFFERS, "invalid records: " + e.getMessage());
         }
     }
 

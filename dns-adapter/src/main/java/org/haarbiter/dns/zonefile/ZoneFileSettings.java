@@ -56,7 +56,7 @@ public record ZoneFileSettings(
             errors.add("file: " + file + " (must be the path of a file)");
         }
         if (soa != null && format != Format.ZONE) {
-            errors.add("soa: '" + soa + "' (belongs to format zone)");
+            errors.add("soa: '" + soa + "' (only valid with format zone)");
         } else if (soa != null && !isSoa(soa)) {
             errors.add("soa: '" + soa
                     + "' (must be the primary name server and the hostmaster's mailbox as two domain names,"

@@ -393,7 +393,7 @@ public final class AgentCore {
                         request.round(),
                         grantor.persistedEpoch(),
                         false,
-                        "another agent of " + identity.member() + " speaks for it")
+                        "another agent of " + identity.member() + " is the active agent")
                 : grantor.respond(request, isAtHost, goal, nowNanos);
     }
 
@@ -533,7 +533,7 @@ public final class AgentCore {
     public MemberReport report() {
         Observation server = lastObservation != null ? lastObservation : failedObservation;
         if (server == null) {
-            server = Observation.ofState(ServerState.UNKNOWN, "not looked at yet", "");
+            server = Observation.ofState(ServerState.UNKNOWN, "not probed yet", "");
         }
         List<Problem> problems = new ArrayList<>(server.problems());
         Problem failure = reconciler.failure();

@@ -141,8 +141,7 @@ final class FencingPolicy {
         // A hung server may resume and write.
         boolean writable = server.state() != ServerState.DEAD && (server.writable() || state.leftWritable());
         return previouslyAdopted && writable && timedOut
-                ? new Step.Fence(
-                        knownEpoch, "no leader has confirmed since the agent's start that its server may write")
+                ? new Step.Fence(knownEpoch, "no leader has confirmed the server as primary since the agent started")
                 : null;
     }
 
@@ -160,7 +159,7 @@ final class FencingPolicy {
         return switch (goal.role()) {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
-                        ? new Step.Fence(goal.epoch(), "the permission to write has run out")
+                        ? new Step.Fence(goal.epoch(), "the lease has expired")
                         : null;
             // No client can write during a rebuild, and another fence would only disrupt it.
             case REBUILT ->
@@ -174,14 +173,11 @@ final class FencingPolicy {
                         : null;
             case KILLED ->
                 writable && expired
-                        ? new Step.Fence(goal.epoch(), "the permission to write has run out, and it wasn't killed")
+                        ? new Step.Fence(goal.epoch(), "the lease has expired and the server was not killed")
                         : null;
             // Epoch 0, because the server is then fenced but not drained: commits may still be waiting, and a replica
             // may already have their writes.
-            case DRAINED ->
-                writable && expired
-                        ? new Step.Fence(0, "the permission to write has run out while it is drained")
-                        : null;
+            case DRAINED -> writable && expired ? new Step.Fence(0, "the lease expired during the drain") : null;
             case OBSERVE -> null;
         };
     }
@@ -205,7 +201,9 @@ final class FencingPolicy {
         boolean leaseExpiring = leaseEnd == Long.MIN_VALUE || leaseEnd - nowNanos < leaseNanos / 2;
         if (goal == null) {
             return previouslyAdopted && (server.writable() || state.leftWritable()) && leaseExpiring
-                    ? new Step.Fence(knownEpoch, "its agent stops again before a leader has confirmed it")
+                    ? new Step.Fence(
+                            knownEpoch,
+                            "the agent is stopping again before a leader has confirmed the server as primary")
                     : null;
         }
         if (goal.role() == TargetRole.PRIMARY
@@ -216,8 +214,8 @@ final class FencingPolicy {
                 return new Step.Fence(
                         goal.epoch(),
                         leaseExpiring
-                                ? "its agent stops, and what is left of its permission doesn't outlast that"
-                                : "its agent stops before the masters can know that it is open");
+                                ? "the agent is stopping, and the remaining lease is too short for a restart"
+                                : "the agent is stopping before the masters can know that the server is writable");
             }
         }
         return fenceForGoal(server, goal, state, runningStep, nowNanos);

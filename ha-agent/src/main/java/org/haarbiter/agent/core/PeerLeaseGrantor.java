@@ -124,13 +124,14 @@ final class PeerLeaseGrantor {
             return "it knows epoch " + knownEpoch + ", which is newer than " + request.epoch();
         }
         if (request.leaseMillis() > maxLeaseMillis) {
-            return "it is asked for a permission of " + request.leaseMillis() + " ms (must be at most " + maxLeaseMillis
-                    + ")";
+            return "the requested lease must be at most " + maxLeaseMillis + " ms, got " + request.leaseMillis()
+                    + " ms";
         }
         if (goal != null
                 && goal.source() != null
                 && !isAtHost.test(goal.source().host())) {
-            return "who asks isn't at the primary's address, " + goal.source().host();
+            return "the request does not come from the primary's address, "
+                    + goal.source().host();
         }
         boolean primary = goal != null
                 && goal.epoch() >= request.epoch()

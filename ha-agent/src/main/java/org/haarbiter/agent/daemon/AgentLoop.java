@@ -183,7 +183,7 @@ public final class AgentLoop implements AutoCloseable {
         this.nextHeartbeatNanos = ticker.nanos();
         engine.onExit((instance, evidence) -> {
             post(() -> core.onProcessExit(instance, evidence));
-            LOG.warn("server process ended: {} ({})", evidence, instance);
+            LOG.warn("server process exited: {} ({})", evidence, instance);
         });
         post(() -> {});
     }
@@ -298,7 +298,7 @@ public final class AgentLoop implements AutoCloseable {
                 // Another thread closed the loop during this iteration.
                 return;
             }
-            LOG.error("a fault in the agent itself", e);
+            LOG.error("internal error in the agent", e);
         }
         scheduleWakeup();
     }
@@ -323,7 +323,7 @@ public final class AgentLoop implements AutoCloseable {
         run(() -> {});
         if (lateNanos > toNanos(timing.fenceTimeoutMillis())) {
             LOG.warn(
-                    "the agent stood still for {} ms, longer than a fence may take: the host lacks processors or memory, or its disk hangs",
+                    "the agent was paused for {} ms, longer than the fence timeout: the host is short of CPU or memory, or its disk is hung",
                     TimeUnit.NANOSECONDS.toMillis(lateNanos));
         }
     }
@@ -408,9 +408,9 @@ public final class AgentLoop implements AutoCloseable {
     private void logReachability() {
         String reason = core.unreachableReason();
         if (reason != null && !reason.equals(loggedUnreachableReason)) {
-            LOG.warn("the server isn't reached: {}", reason);
+            LOG.warn("cannot reach the server: {}", reason);
         } else if (reason == null && loggedUnreachableReason != null) {
-            LOG.info("the server is reached");
+            LOG.info("the server is reachable");
         }
         loggedUnreachableReason = reason;
     }
@@ -419,7 +419,7 @@ public final class AgentLoop implements AutoCloseable {
         try {
             return engine.observe(Duration.ofMillis(timing.probeTimeoutMillis()));
         } catch (RuntimeException e) {
-            LOG.error("looking at the server failed", e);
+            LOG.error("server probe failed", e);
             return null;
         }
     }
@@ -447,7 +447,7 @@ public final class AgentLoop implements AutoCloseable {
                     lastFailure = new Failure(step, String.valueOf(problem), ticker.nanos());
                 }
             } catch (RuntimeException e) {
-                problem = "a fault in the agent itself while it carried out " + step + ": " + e;
+                problem = "internal error in the agent while executing " + step + ": " + e;
                 LOG.error("step {} failed", step, e);
             }
             long endNanos = ticker.nanos();
@@ -538,7 +538,7 @@ public final class AgentLoop implements AutoCloseable {
                         engine.exportErrantTransactions(step.primaryPosition(), exportDirectory, EXPORT_TIMEOUT);
                 if (exported != null) {
                     String message = exported.transactions() + " "
-                            + engine.capabilities().positionKind().unit() + " that the primary lacks ("
+                            + engine.capabilities().positionKind().unit() + " missing on the primary ("
                             + exported.positions()
                             + ") are saved in " + exported.file();
                     LOG.warn("{}", message);
@@ -593,7 +593,7 @@ public final class AgentLoop implements AutoCloseable {
             // The fence task is queued behind any running fence.
             return fenced.get(Math.max(0, deadline - ticker.nanos()), TimeUnit.NANOSECONDS) ? leaseEndNanos : null;
         } catch (RejectedExecutionException | ExecutionException | TimeoutException e) {
-            LOG.error("the server can't be left in good order", e);
+            LOG.error("cannot leave the server in a safe state", e);
             return null;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -626,7 +626,7 @@ public final class AgentLoop implements AutoCloseable {
     /** Waits up to the command timeout for the command that was running at {@link #close}. */
     void awaitCommand() throws InterruptedException {
         if (!commandExecutor.awaitTermination(timing.commandTimeoutMillis(), TimeUnit.MILLISECONDS)) {
-            LOG.warn("a command is still under way after {} ms", timing.commandTimeoutMillis());
+            LOG.warn("a command is still running after {} ms", timing.commandTimeoutMillis());
         }
     }
 }

@@ -24,14 +24,14 @@ public final class AgentMain {
     private static final String USAGE = """
             usage: ha-agent [check | fence-after-stop] --config FILE|DIRECTORY [--check]
 
-              check              says whether this host is ready: the server's settings, the account's privileges (with the statement
-                                 that grants what is missing), disk, ports, masters, certificates. Lists all problems, worst
-                                 first. Exit code 8 if the worst is a warning, 9 if it is critical
-              fence-after-stop   for ExecStopPost in a systemd unit: fences the server, unless SERVICE_RESULT says that the agent
-                                 stopped in good order, or the server is a replica at its work
-              --config FILE      the settings; every key: docs/configuration.md. SIGHUP has them read again
-              --config DIRECTORY one process serves a server for each *.yaml in it. NAME.d is taken where NAME.yaml doesn't exist
-              --check            read the settings, say what is wrong with them, and end
+              check              check that this host is ready: server settings, account privileges (with the statement that
+                                 grants any missing ones), disk, ports, masters and certificates. Lists all problems, most severe
+                                 first. Exit code 8 for warnings, 9 for critical problems
+              fence-after-stop   for ExecStopPost in a systemd unit: fence the server, unless SERVICE_RESULT shows that the agent
+                                 stopped gracefully or the server is a running replica
+              --config FILE      the settings file; see docs/configuration.md for all keys. SIGHUP reloads it
+              --config DIRECTORY manage one server for each *.yaml file in it. NAME.d is used if NAME.yaml does not exist
+              --check            validate the settings, report any errors, and exit
             """;
 
     private AgentMain() {}
@@ -55,7 +55,8 @@ public final class AgentMain {
                 System.out.print(USAGE);
                 return;
             } else {
-                System.err.print("ha-agent: '" + arguments[i] + "' isn't an option, or lacks its value\n" + USAGE);
+                System.err.print(
+                        "ha-agent: '" + arguments[i] + "' is not an option, or its value is missing\n" + USAGE);
                 System.exit(2);
             }
         }
@@ -80,14 +81,14 @@ public final class AgentMain {
             }
             if (sources.size() > 1) {
                 LoggerFactory.getLogger(AgentMain.class)
-                        .warn("{} isn't read, since {} exists", SettingsFiles.fallbackDirectory(file), file);
+                        .warn("{} is ignored because {} exists", SettingsFiles.fallbackDirectory(file), file);
             }
             run(files, file);
         } catch (SettingsException e) {
             System.err.println(e.getMessage());
             System.exit(2);
         } catch (IOException e) {
-            System.err.println("ha-agent can't start: " + e.getMessage());
+            System.err.println("ha-agent cannot start: " + e.getMessage());
             System.exit(1);
         }
     }
@@ -103,7 +104,7 @@ public final class AgentMain {
                 SettingsFiles.checkConflicts(file, settings, accepted);
                 accepted.put(file, settings);
                 if (!preflight || files.isDirectory()) {
-                    System.out.println(file + ": no mistakes");
+                    System.out.println(file + ": no errors");
                 }
                 for (PreflightCheck.Result result :
                         preflight ? PreflightCheck.run(settings, file) : List.<PreflightCheck.Result>of()) {
@@ -129,16 +130,16 @@ public final class AgentMain {
         Logger log = LoggerFactory.getLogger(StopHook.class);
         Boolean clean = StopHook.wasCleanStop(System.getenv());
         if (clean == null) {
-            System.err.println(
-                    "ha-agent " + StopHook.COMMAND + ": SERVICE_RESULT isn't set (systemd sets it for ExecStopPost;"
-                            + " SERVICE_RESULT=signal fences by hand): nothing was done");
+            System.err.println("ha-agent " + StopHook.COMMAND
+                    + ": SERVICE_RESULT is not set, so nothing was done. systemd sets it for"
+                    + " ExecStopPost; set SERVICE_RESULT=signal to fence manually.");
             System.exit(2);
         }
         boolean graceful = Boolean.TRUE.equals(clean);
         log.info(
-                "the agent has ended ({}): {}",
+                "the agent has exited ({}): {}",
                 StopHook.describeExit(System.getenv()),
-                graceful ? "in good order; its server is left as it is" : "not in good order; its server is looked at");
+                graceful ? "graceful stop; leaving the server unchanged" : "abnormal exit; checking the server");
         return graceful;
     }
 
@@ -161,7 +162,7 @@ public final class AgentMain {
         try {
             AgentSettings settings = AgentSettings.read(file);
             if (StopHook.isManagedByAnotherAgent(settings)) {
-                LoggerFactory.getLogger(StopHook.class).info("the server is left as it is: another agent manages it");
+                LoggerFactory.getLogger(StopHook.class).info("leaving the server unchanged: another agent manages it");
                 return 0;
             }
             // The engine is not closed: that would wait for threads, and the process is about to exit.
@@ -175,7 +176,7 @@ public final class AgentMain {
             System.err.println(e.getMessage());
             return 2;
         } catch (RuntimeException e) {
-            LoggerFactory.getLogger(StopHook.class).error("a fault in the hook itself", e);
+            LoggerFactory.getLogger(StopHook.class).error("internal error in the stop hook", e);
             return 1;
         }
     }
@@ -191,7 +192,7 @@ public final class AgentMain {
     private static void stop(AgentProcess process) {
         if (!process.stop()) {
             // The log may be closed already.
-            System.err.println("ha-agent: the server couldn't be left in good order (a stop hook fences it)");
+            System.err.println("ha-agent: cannot leave the server in a safe state (a stop hook fences it)");
             Logging.flush();
             Runtime.getRuntime().halt(1);
         }
@@ -201,7 +202,7 @@ public final class AgentMain {
     /** Halts the process after an internal error that leaves a server without an agent, so that the stop hook runs. */
     static void fail(Thread thread, Throwable error) {
         LoggerFactory.getLogger(AgentMain.class)
-                .error("a fault in the agent itself, in thread {}: the process ends", thread.getName(), error);
+                .error("internal error in agent thread {}; exiting", thread.getName(), error);
         Logging.flush();
         Runtime.getRuntime().halt(1);
     }

@@ -34,7 +34,7 @@ final class AgentMetrics extends Collector {
         }
         GaugeMetricFamily states = new GaugeMetricFamily(
                 "ha_server_state",
-                "1 for the state the server is in, 0 for the others",
+                "1 for the server's current state, 0 for the others",
                 List.of("group", "member", "state"));
         for (ServerState state : ServerState.values()) {
             states.addMetric(
@@ -43,11 +43,11 @@ final class AgentMetrics extends Collector {
         }
         families.add(states);
         families.add(gauge(
-                report, "ha_server_writable", "1 where the server takes clients' writes", report.writable() ? 1 : 0));
+                report, "ha_server_writable", "1 if the server accepts client writes", report.writable() ? 1 : 0));
         families.add(gauge(
                 report,
                 "ha_replication_receiving",
-                "1 where input from the source is running; 0 on a primary",
+                "1 if the replica is receiving from its source; 0 on a primary",
                 report.receiving() ? 1 : 0));
         families.add(gaugeIfKnown(
                 report,
@@ -57,19 +57,19 @@ final class AgentMetrics extends Collector {
         families.add(gauge(
                 report,
                 "ha_lease_remaining_seconds",
-                "how long the server may go on taking writes without a further answer; 0 where it may not",
+                "time for which the server may accept writes without a lease renewal; 0 if it has no lease",
                 node.loop().leaseRemainingNanos() / 1e9));
         families.add(gaugeIfKnown(
                 report,
                 "ha_sync_replicas",
                 "number of attached sync replicas; absent while unknown",
                 report.syncReplicas()));
-        families.add(gauge(report, "ha_agent_accepted_epoch", "epoch of the newest goal that was accepted", (double)
+        families.add(gauge(report, "ha_agent_accepted_epoch", "epoch of the latest accepted goal", (double)
                 report.acceptedEpoch()));
         families.add(problems(report));
         CounterMetricFamily steps = new CounterMetricFamily(
                 "ha_agent_steps",
-                "commands given to the server since the agent's start",
+                "commands issued to the server since the agent started",
                 List.of("group", "member", "step", "outcome"));
         node.loop()
                 .stepCounts()

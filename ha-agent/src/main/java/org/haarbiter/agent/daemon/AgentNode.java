@@ -277,7 +277,7 @@ public final class AgentNode implements AutoCloseable {
                 loop.post(() -> onEpochPersisted(stamp, failure));
             });
         } catch (RejectedExecutionException e) {
-            LOG.warn("epoch {} isn't remembered: the agent is stopping", epoch);
+            LOG.warn("epoch {} was not persisted: the agent is stopping", epoch);
         }
     }
 
@@ -296,16 +296,16 @@ public final class AgentNode implements AutoCloseable {
     private String describeStatus(MemberReport report) {
         String serverStatus;
         if (report.state() != ServerState.RUNNING) {
-            serverStatus = "its server is " + report.state().name().toLowerCase(Locale.ROOT)
+            serverStatus = "server is " + report.state().name().toLowerCase(Locale.ROOT)
                     + (report.detail().isEmpty() ? "" : ": " + report.detail());
         } else if (report.writableEpoch() > 0) {
-            serverStatus = "primary, takes writes under epoch " + report.writableEpoch();
+            serverStatus = "primary, writable in epoch " + report.writableEpoch();
         } else if (report.writable()) {
-            serverStatus = "its server takes writes, not by this agent's doing";
+            serverStatus = "server is writable, but this agent did not enable writes";
         } else if (report.receiving()) {
             serverStatus = "replica of " + report.source();
         } else {
-            serverStatus = report.fencedEpoch() > 0 ? "fenced" : "its server refuses writes";
+            serverStatus = report.fencedEpoch() > 0 ? "fenced" : "server is read-only";
         }
         return mastersConnected() + " of " + masters.size() + " masters connected; " + serverStatus;
     }
@@ -382,7 +382,7 @@ public final class AgentNode implements AutoCloseable {
 
         @Override
         public void onConnected(HostPort master) {
-            LOG.info("master {} is there", master);
+            LOG.info("connected to master {}", master);
         }
 
         @Override
@@ -396,7 +396,7 @@ public final class AgentNode implements AutoCloseable {
 
         @Override
         public void onResponse(HostPort peer, PeerLeaseResponse response) {
-            LOG.warn("{} is a master and answers as an agent of the group; ignored", peer);
+            LOG.warn("ignoring a peer lease response from {}, which is a master", peer);
         }
 
         PeerLeaseResponse onPeerRequest(PeerLeaseRequest request, Predicate<String> isAtHost) {
@@ -416,7 +416,7 @@ public final class AgentNode implements AutoCloseable {
 
         @Override
         public void onDisconnected(HostPort master, String reason) {
-            LOG.warn("master {} is gone: {}", master, reason);
+            LOG.warn("disconnected from master {}: {}", master, reason);
         }
     }
 
@@ -434,7 +434,7 @@ public final class AgentNode implements AutoCloseable {
             try {
                 leaseHandover.write(leaseEnd - Ticker.SYSTEM.nanos());
             } catch (IOException e) {
-                LOG.error("the permission to write can't be left for the next agent", e);
+                LOG.error("cannot hand over the lease to the next agent", e);
                 success = false;
             }
         }

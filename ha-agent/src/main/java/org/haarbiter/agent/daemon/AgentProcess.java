@@ -119,11 +119,11 @@ final class AgentProcess {
     private void tick() {
         if (reloadRequested.getAndSet(false)) {
             try {
-                LOG.info("{} is read again", files.path());
+                LOG.info("reloading {}", files.path());
                 applyFiles(files.list());
                 logRejected();
             } catch (SettingsException e) {
-                LOG.error("nothing is reloaded: {}", e.getMessage());
+                LOG.error("reload failed: {}", e.getMessage());
             }
         }
         supervisors.values().removeIf(supervisor -> supervisor.terminated().isDone());
@@ -140,7 +140,7 @@ final class AgentProcess {
                     .notifyStatus(readyCount + " of " + supervisors.size() + " agents are up"
                             + (rejected.isEmpty()
                                     ? ""
-                                    : "; not taken: "
+                                    : "; rejected: "
                                             + rejected.keySet().stream()
                                                     .map(Path::getFileName)
                                                     .toList()));
@@ -157,10 +157,12 @@ final class AgentProcess {
                 .filter(file -> !paths.contains(file))
                 .toList();
         if (!removed.isEmpty() && paths.stream().anyMatch(file -> !supervisors.containsKey(file) && !isValid(file))) {
-            LOG.warn("{} are gone, but their agents go on: a new file has a mistake, and may be one of them", removed);
+            LOG.warn(
+                    "{} were removed, but their agents keep running: a new file is invalid and may be one of them renamed",
+                    removed);
         } else {
             for (Path file : removed) {
-                LOG.warn("{} is gone: its agent stops, and nobody watches its server any more", file);
+                LOG.warn("{} was removed: stopping its agent; its server is no longer monitored", file);
                 Objects.requireNonNull(supervisors.get(file)).setDesired(null);
             }
         }
@@ -192,7 +194,7 @@ final class AgentProcess {
             return;
         }
         if (existing != null && before == null) {
-            throw new SettingsException(List.of(file + ": its last agent is still stopping (reload again)"), null);
+            throw new SettingsException(List.of(file + ": its previous agent is still stopping (reload again)"), null);
         }
         AgentSettings settings = AgentSettings.read(file);
         Map<Path, AgentSettings> others = new HashMap<>();
@@ -214,7 +216,7 @@ final class AgentProcess {
                             multiServer ? SettingsFiles.name(file) : null,
                             pendingStops()));
         } else {
-            LOG.info("{} has changed: its agent is replaced", file);
+            LOG.info("{} has changed: restarting its agent", file);
             existing.setDesired(version);
         }
     }
@@ -241,9 +243,9 @@ final class AgentProcess {
 
     private void logRejected() {
         rejected.forEach((file, errors) -> LOG.error(
-                "{} isn't taken, and {}: {}",
+                "{} was rejected, and {}: {}",
                 file,
-                supervisors.containsKey(file) ? "its agent goes on as it was" : "no agent is started for it",
+                supervisors.containsKey(file) ? "its agent keeps the previous settings" : "no agent is started for it",
                 errors));
     }
 

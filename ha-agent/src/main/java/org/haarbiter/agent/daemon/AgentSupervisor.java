@@ -75,7 +75,7 @@ final class AgentSupervisor {
             try {
                 supervise();
             } catch (InterruptedException e) {
-                throw new IllegalStateException("nobody interrupts this thread", e);
+                throw new IllegalStateException("unexpected interrupt of the supervisor thread", e);
             }
             terminated.complete(null);
         });
@@ -159,7 +159,7 @@ final class AgentSupervisor {
                 && before < settings.timing().leaseMillis() / 2
                 && unattendedMillis >= settings.timing().leaseMillis() / 2) {
             startThread("hook", () -> {
-                LOG.error("no agent has come up for this server in time");
+                LOG.error("no agent started for this server in time");
                 StopHook.fenceAndClose(settings);
             });
         }
@@ -183,8 +183,7 @@ final class AgentSupervisor {
             boolean wasStalled = awaitChange(version);
             agent = null;
             if (wasStalled) {
-                LOG.error(
-                        "this agent stands still: its server is fenced, and gets another agent once this one has ended");
+                LOG.error("this agent is hung: fencing its server; a new agent starts once this one has stopped");
                 running.abandon();
             } else {
                 stopGracefully(running, version.settings);
@@ -214,7 +213,7 @@ final class AgentSupervisor {
         } catch (IOException | SettingsException e) {
             Exception last = failure;
             if (last == null || !String.valueOf(last.getMessage()).equals(e.getMessage())) {
-                LOG.error("the agent can't start: {}", e.getMessage());
+                LOG.error("the agent cannot start: {}", e.getMessage());
             }
             failure = e;
         }
@@ -224,7 +223,7 @@ final class AgentSupervisor {
     /** Reverts to the last working settings, or else waits before the same settings are retried. */
     private synchronized void retry(Version failed, @Nullable Version lastGood) throws InterruptedException {
         if (desired == failed && lastGood != null && lastGood != failed) {
-            LOG.warn("the agent goes back to the settings that it had before");
+            LOG.warn("reverting the agent to its previous settings");
             desired = lastGood;
         } else if (desired == failed) {
             TimeUnit.SECONDS.timedWait(this, RETRY_SECONDS);

@@ -55,7 +55,7 @@ final class CompletenessFile {
             DurableFiles.replace(file, marker + "\n");
         } catch (IOException e) {
             LOG.warn(
-                    "{} can't be written, so the next agent won't know that the server's history is whole: {}",
+                    "cannot write {}, so the next agent will not know that the server's data is complete: {}",
                     file,
                     e.toString());
         }

@@ -129,7 +129,7 @@ final class ConnectivityChecker implements AutoCloseable {
             found.keySet().retainAll(members.keySet());
             connectivityFailures = Collections.unmodifiableSortedMap(found);
         } catch (RuntimeException e) {
-            LOG.error("trying whether other servers can be followed", e);
+            LOG.error("replication connectivity check failed", e);
         }
     }
 
@@ -137,7 +137,7 @@ final class ConnectivityChecker implements AutoCloseable {
         ConnectivityFailure failure = connector.apply(last.server(), TIMEOUT);
         if (failure == null) {
             if (found.remove(member) != null) {
-                LOG.info("a replica here can follow {} again", member);
+                LOG.info("connectivity check for replication from {} succeeded again", member);
             }
             checks.put(member, new Check(last.server(), ticker.nanos() + INTERVAL_NANOS, 0));
             return;
@@ -145,7 +145,7 @@ final class ConnectivityChecker implements AutoCloseable {
         int failures = last.failures() + 1;
         boolean tolerated = failures <= TOLERATED_FAILURES;
         if (!tolerated && !failure.equals(found.put(member, failure))) {
-            LOG.warn("a replica here couldn't follow {}: {}", member, failure.reason());
+            LOG.warn("connectivity check for replication from {} failed: {}", member, failure.reason());
         }
         checks.put(
                 member,

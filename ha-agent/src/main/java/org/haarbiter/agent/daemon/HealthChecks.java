@@ -107,7 +107,8 @@ public final class HealthChecks {
     public Response respond(String path, @Nullable String query) {
         Check check = CHECKS.get(path);
         if (check == null) {
-            return rejection(NOT_FOUND, "no '" + path + "' (there are " + String.join(", ", CHECKS.keySet()) + ")");
+            return rejection(
+                    NOT_FOUND, "unknown path '" + path + "' (valid paths: " + String.join(", ", CHECKS.keySet()) + ")");
         }
         long maxLagMillis = Long.MAX_VALUE;
         if (query != null && !query.isEmpty()) {
@@ -116,9 +117,9 @@ public final class HealthChecks {
             if (lag == null || !supportsLag || !lag.matches()) {
                 return rejection(
                         BAD_REQUEST,
-                        "'" + query
-                                + "' (must be nothing, or with /replica, /read-only and /readiness max-lag=TIME: a number and ms, s or m,"
-                                + " such as max-lag=500ms)");
+                        "invalid query '" + query
+                                + "': only /replica, /read-only and /readiness accept a query, max-lag=TIME, where TIME is a number"
+                                + " followed by ms, s or m, such as max-lag=500ms");
             }
             maxLagMillis = Long.parseLong(lag.group(1))
                     * switch (lag.group(2)) {
@@ -130,9 +131,9 @@ public final class HealthChecks {
         ServerHealth health = healthSupplier.get();
         long ageNanos = health == null ? Long.MAX_VALUE : ticker.nanos() - health.probedNanos();
         Result result = health == null
-                ? Result.fail("the agent doesn't look at its server: it has only just started, or stops")
+                ? Result.fail("the agent is not probing its server: it is starting or stopping")
                 : ageNanos > staleNanos
-                        ? Result.fail("the agent last looked at its server " + TimeUnit.NANOSECONDS.toMillis(ageNanos)
+                        ? Result.fail("the agent last probed its server " + TimeUnit.NANOSECONDS.toMillis(ageNanos)
                                 + " ms ago")
                         : evaluate(check, health, maxLagMillis);
         Map<String, @Nullable Object> body = new LinkedHashMap<>();
@@ -156,7 +157,7 @@ public final class HealthChecks {
         boolean forClients = check != Check.LIVENESS && check != Check.HEALTH;
         if (health.standby() && forClients) {
             // A standby agent's goal is stale: it dates from when the agent was active.
-            return Result.fail("the agent beside the elected node speaks for the cluster");
+            return Result.fail("this agent is on standby; the elected node's agent manages the cluster");
         }
         if (check != Check.LIVENESS && health.state() != ServerState.RUNNING) {
             return Result.fail("the server is " + lowerName(health.state())
@@ -176,29 +177,31 @@ public final class HealthChecks {
     private Result checkPrimary(ServerHealth health) {
         if (health.writableEpoch() == 0) {
             return Result.fail(
-                    health.role() == TargetRole.PRIMARY ? "it isn't open for writes" : "it isn't the primary");
+                    health.role() == TargetRole.PRIMARY
+                            ? "the server is not writable"
+                            : "the server is not the primary");
         }
         return leaseValid.test(health.writableEpoch())
                 ? Result.PASS
-                : Result.fail("its permission to take writes under epoch " + health.writableEpoch() + " has run out");
+                : Result.fail("the lease for epoch " + health.writableEpoch() + " has expired");
     }
 
     private static Result checkReplica(ServerHealth health, long maxLagMillis) {
         if (!health.replicating()) {
-            return Result.fail("it doesn't receive and apply what the primary has");
+            return Result.fail("the server is not replicating from the primary");
         }
         if (health.rejectsReads()) {
-            return Result.fail("it refuses readers (hactl status says why), or was the primary until recently");
+            return Result.fail("the server rejects reads (see hactl status), or was the primary until recently");
         }
         if (maxLagMillis == Long.MAX_VALUE) {
             return Result.PASS;
         }
         if (health.lagMillis() < 0) {
-            return Result.fail("how far behind it is isn't known");
+            return Result.fail("the replication lag is unknown");
         }
         return health.lagMillis() <= maxLagMillis
                 ? Result.PASS
-                : Result.fail("it is " + health.lagMillis() + " ms behind (max-lag " + maxLagMillis + " ms)");
+                : Result.fail("the replica is " + health.lagMillis() + " ms behind (max-lag " + maxLagMillis + " ms)");
     }
 
     private static Response rejection(int status, String reason) {

@@ -134,7 +134,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         try {
             server.addKnownAddress(InetAddress.getByName(host));
         } catch (UnknownHostException e) {
-            LOG.debug("{} can't be expected yet", host, e);
+            LOG.debug("cannot resolve peer host {} yet", host, e);
         }
     }
 
@@ -174,12 +174,13 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
             implements LinkServerListener {
         @Override
         public void onConnected(AgentConnection agent) {
-            LOG.debug("{} is there", agent);
+            LOG.debug("{} connected", agent);
         }
 
         @Override
         public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
-            throw new WireException("frame: a heartbeat (must be a request: this is an agent, not a master)");
+            throw new WireException(
+                    "frame: unexpected heartbeat (must be a lease request: this is an agent, not a master)");
         }
 
         @Override
@@ -189,7 +190,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
 
         @Override
         public void onDisconnected(AgentConnection agent) {
-            LOG.debug("{} is gone", agent);
+            LOG.debug("{} disconnected", agent);
         }
     }
 
@@ -198,12 +199,12 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
             implements LinkClientListener {
         @Override
         public void onConnected(HostPort remote) {
-            LOG.info("agent at {} is there", remote);
+            LOG.info("connected to the agent at {}", remote);
         }
 
         @Override
         public void onResponse(HostPort master, HeartbeatResponse response) {
-            LOG.warn("{} is an agent of the group and answers as a master; ignored", master);
+            LOG.warn("ignoring a heartbeat response from {}, which is an agent", master);
         }
 
         @Override
@@ -211,13 +212,17 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
             if (response.member().equals(member)) {
                 responseHandler.accept(response);
             } else {
-                LOG.warn("the agent of {} at {} answers for {}; ignored", member, peer, response.member());
+                LOG.warn(
+                        "ignoring a response from the agent of {} at {} on behalf of {}",
+                        member,
+                        peer,
+                        response.member());
             }
         }
 
         @Override
         public void onDisconnected(HostPort remote, String reason) {
-            LOG.warn("agent at {} is gone: {}", remote, reason);
+            LOG.warn("disconnected from the agent at {}: {}", remote, reason);
         }
     }
 }

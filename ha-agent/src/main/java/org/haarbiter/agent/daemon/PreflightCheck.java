@@ -62,7 +62,7 @@ final class PreflightCheck {
 
         /** A one-line pass or fail summary. Informational problems do not fail the check. */
         String summary() {
-            return (exitCode(problems) == 0 ? "ok    " : "NOT   ") + subject;
+            return (exitCode(problems) == 0 ? "ok    " : "FAIL  ") + subject;
         }
     }
 
@@ -98,7 +98,7 @@ final class PreflightCheck {
         String group = settings.identity().group();
         if (isAgentRunning(file)) {
             results.add(new Result(
-                    "server: its agent runs, and tells the masters what is missing (hactl check " + group + ")",
+                    "server: its agent is running and reports problems to the masters (hactl check " + group + ")",
                     List.of()));
         } else {
             try (Engine engine = settings.server().open()) {
@@ -117,7 +117,7 @@ final class PreflightCheck {
                 problems.add(Problem.critical(
                         ProblemCode.TLS_FILES_UNUSABLE,
                         "The TLS files cannot be loaded: " + e.getMessage() + ".",
-                        "Fix the files that the tls section names."));
+                        "Fix the files listed in the tls section."));
             }
             results.add(new Result("certificates", problems));
         }
@@ -216,7 +216,7 @@ final class PreflightCheck {
 
     private static Result checkPort(String name, @Nullable HostPort address) {
         if (address == null) {
-            return new Result(name + ": not wanted", List.of());
+            return new Result(name + ": not configured", List.of());
         }
         List<Problem> problems = new ArrayList<>();
         boolean inUse = false;
@@ -232,7 +232,7 @@ final class PreflightCheck {
                         "Use an address of this host and a free port."));
             }
         }
-        return new Result(name + " at " + address + (inUse ? ", where somebody listens already" : ""), problems);
+        return new Result(name + " at " + address + (inUse ? ", already in use" : ""), problems);
     }
 
     private static Result checkMaster(HostPort master, @Nullable TlsContext tls, MemberIdentity identity) {

@@ -67,7 +67,7 @@ record SettingsFiles(Path path) {
                     .toList();
         } catch (IOException e) {
             throw new SettingsException(
-                    List.of(path + ": can't be read: " + e + " (must be open to the agent's user)"), e);
+                    List.of(path + ": cannot be read: " + e + " (must be readable by the agent's user)"), e);
         }
     }
 
@@ -80,7 +80,7 @@ record SettingsFiles(Path path) {
         List<Path> files = list();
         if (files.isEmpty()) {
             throw new SettingsException(
-                    List.of(path + ": no file in it ends in .yaml (must be one for each server)"), null);
+                    List.of(path + ": contains no .yaml file (one is required for each server)"), null);
         }
         return files;
     }
@@ -94,15 +94,16 @@ record SettingsFiles(Path path) {
     static void checkConflicts(Path file, AgentSettings settings, Map<Path, AgentSettings> others) {
         if (others.size() >= MAX_SERVERS) {
             throw new SettingsException(
-                    List.of(file + ": one process serves at most " + MAX_SERVERS
-                            + " servers (put it into another unit's directory)"),
+                    List.of(file + ": one process manages at most " + MAX_SERVERS
+                            + " servers (move this file to another unit's directory)"),
                     null);
         }
         new TreeMap<>(others).forEach((otherFile, other) -> {
             String conflict = findConflict(settings, other);
             if (conflict != null) {
                 throw new SettingsException(
-                        List.of(file + ": " + conflict + " is " + otherFile.getFileName() + "'s already (must differ)"),
+                        List.of(file + ": " + conflict + " is already used by " + otherFile.getFileName()
+                                + " (must differ)"),
                         null);
             }
         });

@@ -51,7 +51,7 @@ final class StatusListener implements AutoCloseable {
             this.listener = new HttpListener(name, address, null, THREADS, this::respond);
         } catch (IOException e) {
             throw new IOException(
-                    name + ": can't listen on " + address.getHostString() + ":" + address.getPort() + ": "
+                    name + ": cannot listen on " + address.getHostString() + ":" + address.getPort() + ": "
                             + e.getMessage(),
                     e);
         }
@@ -84,8 +84,8 @@ final class StatusListener implements AutoCloseable {
                     ? new Reply(reply.status(), reply.contentType(), ByteString.EMPTY, reply.headers())
                     : reply;
         } catch (RuntimeException e) {
-            LOG.error("{}: {} can't be answered", name, request.uri().getPath(), e);
-            return new Reply(500, TEXT, "the agent's log says why\n");
+            LOG.error("{}: request for {} failed", name, request.uri().getPath(), e);
+            return new Reply(500, TEXT, "internal error; see the agent's log\n");
         }
     }
 

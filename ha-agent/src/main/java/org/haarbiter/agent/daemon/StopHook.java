@@ -56,7 +56,7 @@ final class StopHook {
      */
     static boolean fence(AgentSettings settings, Engine engine, Duration timeout) {
         if (!EpochFile.exists(settings.stateDirectory()) && !isMarkedAsAdopted(settings, engine)) {
-            LOG.info("the server is left as it is: its member was never adopted");
+            LOG.info("leaving the server unchanged: its member was never adopted");
             return true;
         }
         return fence(
@@ -77,7 +77,7 @@ final class StopHook {
         try (HostLock lock = HostLock.tryAcquire(RunningAgent.lockName(settings))) {
             return lock == null;
         } catch (IOException e) {
-            LOG.warn("cannot tell whether another agent manages the server: {}", e.getMessage());
+            LOG.warn("cannot determine whether another agent manages the server: {}", e.getMessage());
             return false;
         }
     }
@@ -136,26 +136,24 @@ final class StopHook {
         while (true) {
             Observation observation = engine.observe(probeTimeout);
             if (observation.state() == ServerState.DEAD || observation.state() == ServerState.STARTING) {
-                LOG.info("the server takes no writes ({}), and comes up fenced", observation.detail());
+                LOG.info("the server accepts no writes ({}) and starts read-only", observation.detail());
                 return true;
             }
             if (observation.isStandby() && observation.state() == ServerState.RUNNING) {
-                LOG.info("the cluster is left as it is: another agent speaks for it");
+                LOG.info("leaving the cluster unchanged: another agent manages it");
                 return true;
             }
             boolean readOnly = !observation.writable() && observation.state() == ServerState.RUNNING;
             if (readOnly && observation.receiving()) {
                 // It is not being promoted: a promotion stops the receiver first.
-                LOG.info("the server is left as it is: it refuses writes and receives from {}", observation.source());
+                LOG.info("leaving the server unchanged: it is read-only and replicates from {}", observation.source());
                 return true;
             }
             if (readOnly && fenced) {
                 if (observation.source() != null) {
                     seal(engine, fenceTimeout);
                 }
-                LOG.warn(
-                        "the server is fenced, after {} ms of this hook's work",
-                        (System.nanoTime() - start) / 1_000_000);
+                LOG.warn("the stop hook fenced the server in {} ms", (System.nanoTime() - start) / 1_000_000);
                 return true;
             }
             try {
@@ -174,9 +172,10 @@ final class StopHook {
             Duration gracePeriod = absent ? timeout.dividedBy(ABSENT_FRACTION) : timeout;
             if (System.nanoTime() - start > gracePeriod.toNanos()) {
                 if (fenced) {
-                    LOG.warn("the server's clients are cut; it isn't read-only yet, since commits still wait");
+                    LOG.warn(
+                            "the server's clients are disconnected, but it is not read-only yet because commits are still waiting");
                 } else {
-                    LOG.error("the server couldn't be fenced within {} ms: {}", gracePeriod.toMillis(), problem);
+                    LOG.error("cannot fence the server within {} ms: {}", gracePeriod.toMillis(), problem);
                 }
                 return fenced;
             }
@@ -201,7 +200,7 @@ final class StopHook {
         try {
             engine.seal(timeout);
         } catch (EngineException e) {
-            LOG.warn("the server may go on to follow the source that it has: {}", e.getMessage());
+            LOG.warn("cannot seal the server, so it may resume replicating from its source: {}", e.getMessage());
         }
     }
 }

@@ -82,7 +82,7 @@ final class SystemdUnit {
     /** Queries systemd for the stop hook. Returns null if it is configured, otherwise the problem. */
     private @Nullable String queryHook() {
         if (unit.isEmpty()) {
-            return "its unit isn't known (must have Environment=" + UNIT_VARIABLE + "=%n)";
+            return "the unit name is unknown (the unit must set Environment=" + UNIT_VARIABLE + "=%n)";
         }
         Process process = null;
         try {
@@ -99,9 +99,9 @@ final class SystemdUnit {
             int exitCode = process.waitFor();
             return exitCode == 0
                     ? hookProblem(output, pid, settings)
-                    : "systemctl show " + unit + " ended with " + exitCode + ": " + output.strip();
+                    : "systemctl show " + unit + " exited with code " + exitCode + ": " + output.strip();
         } catch (IOException e) {
-            return "systemd can't be asked for " + unit + ": " + e.getMessage();
+            return "cannot query systemd for " + unit + ": " + e.getMessage();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return "interrupted";
@@ -125,8 +125,8 @@ final class SystemdUnit {
                     && line.contains(" " + settings + " ");
         }
         if (!isMainProcess) {
-            return "systemd says that another process is the unit's main one (must be this agent, " + pid + "; does "
-                    + UNIT_VARIABLE + " name its unit?)";
+            return "systemd reports another process as the unit's main process (must be this agent, " + pid
+                    + "; check that " + UNIT_VARIABLE + " names its unit)";
         }
         return hasHook ? null : "its unit has no ExecStopPost=... " + StopHook.COMMAND + " --config " + settings;
     }

@@ -112,21 +112,21 @@ public final class WatchdogReporter {
 
     /** The startup log message that describes the server's watchdog protection. */
     static String message(WatchdogStatus status, long watchdogMillis, @Nullable String hookProblem, Timing timing) {
-        String fenced = "if this agent ends or stands still its server is fenced within " + status.withinMillis()
+        String fenced = "if this agent exits or hangs, its server is fenced within " + status.withinMillis()
                 + " ms (watchdog " + watchdogMillis + ", hook " + HOOK_MILLIS + ")";
         return switch (status.kind()) {
-            case NONE -> "not guarded: the unit has no WatchdogSec; " + hookProblem;
-            case STOP_HOOK -> "not guarded against a standstill of this agent: its unit has no WatchdogSec";
-            case WATCHDOG -> "not guarded against the end of this agent: " + hookProblem;
+            case NONE -> "not protected: the unit has no WatchdogSec; " + hookProblem;
+            case STOP_HOOK -> "not protected against an agent hang: the unit has no WatchdogSec";
+            case WATCHDOG -> "not protected against an agent exit: " + hookProblem;
             case LATE ->
-                "guarded too late: " + fenced + ", which with the time between heartbeats, "
+                "protected too late: " + fenced + ", which together with the heartbeat interval of "
                         + timing.heartbeatIntervalMillis()
-                        + " ms, is longer than the permission of " + timing.leaseMillis()
-                        + " ms: lower WatchdogSec in the unit, or take a timing profile with a longer lease";
+                        + " ms exceeds the lease of " + timing.leaseMillis()
+                        + " ms. Lower WatchdogSec in the unit, or use a timing profile with a longer lease";
             case IN_TIME ->
-                "guarded: " + fenced + ", before its permission of " + timing.leaseMillis()
-                        + " ms ends where the masters have answered up to then";
-            case ALWAYS -> "guarded: " + fenced + ", which is no longer than fence-budget-millis";
+                "protected: " + fenced + ", before its lease of " + timing.leaseMillis()
+                        + " ms expires, provided that the masters were responding until then";
+            case ALWAYS -> "protected: " + fenced + ", which is within fence-budget-millis";
         };
     }
 }

@@ -18,14 +18,14 @@ public final class ConnectFailure {
      */
     public static String message(HostPort server, IOException e, String listenSettings) {
         if (e instanceof UnknownHostException) {
-            return "host name " + server.host() + " isn't known here: mend DNS, or 'address' in its agent's settings";
+            return "cannot resolve host name " + server.host() + ": fix DNS, or 'address' in its agent's settings";
         }
         if (e instanceof SocketTimeoutException || e instanceof NoRouteToHostException) {
-            return "no answer from " + server + ": check firewalls, and 'address' in its agent's settings";
+            return "no response from " + server + ": check firewalls, and 'address' in its agent's settings";
         }
         return e instanceof ConnectException
-                ? "nobody listens at " + server + ": check " + listenSettings
+                ? "connection refused by " + server + ": check " + listenSettings
                         + ", and 'address' in its agent's settings"
-                : "can't connect to " + server + ": " + e.getMessage();
+                : "cannot connect to " + server + ": " + e.getMessage();
     }
 }

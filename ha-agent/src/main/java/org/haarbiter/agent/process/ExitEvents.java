@@ -100,7 +100,7 @@ final class ExitEvents implements AutoCloseable {
                 return null;
             }
         }
-        return "the kernel doesn't send them here: the agent must run in the host's own user and pid namespaces";
+        return "the kernel does not deliver them: the agent must run in the host's user and pid namespaces";
     }
 
     private static String describeError(int error, String text) {
@@ -111,7 +111,7 @@ final class ExitEvents implements AutoCloseable {
             case LibC.ECONNREFUSED, LibC.ENOENT ->
                 "the kernel sends them in the host's own network namespace only, or was built without"
                         + " CONFIG_PROC_EVENTS";
-            default -> "the kernel's process connector can't be used: " + text;
+            default -> "the kernel's process connector is unusable: " + text;
         };
     }
 

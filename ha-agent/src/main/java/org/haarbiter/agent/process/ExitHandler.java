@@ -116,8 +116,8 @@ public final class ExitHandler implements AutoCloseable {
         long deadline = System.nanoTime() + KILL_TIMEOUT_NANOS;
         while (target.pollExit() == null) {
             if (System.nanoTime() - deadline > 0) {
-                throw new EngineException("the server process " + target.pid() + " was sent SIGKILL a second ago and"
-                        + " /proc doesn't show that it ends");
+                throw new EngineException("server process " + target.pid() + " was sent SIGKILL a second ago, but"
+                        + " /proc does not show it exiting");
             }
             LockSupport.parkNanos(POLL_NANOS);
         }

@@ -82,8 +82,8 @@ final class LibC {
             case ENOENT -> "no such file";
             case ESRCH -> "no such process";
             case EACCES -> "access denied";
-            case ECONNREFUSED -> "nobody listens";
-            case EOPNOTSUPP -> "the kernel doesn't support it";
+            case ECONNREFUSED -> "connection refused";
+            case EOPNOTSUPP -> "not supported by the kernel";
             default -> "errno " + e.getErrorCode();
         };
     }

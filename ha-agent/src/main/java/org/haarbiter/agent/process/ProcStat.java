@@ -101,13 +101,13 @@ final class ProcStat {
     @Nullable
     String exitReason() {
         if (state == 'Z' || state == 'X') {
-            return "/proc shows it as ended (state " + (char) state + ")";
+            return "/proc shows it as exited (state " + (char) state + ")";
         }
         if ((flags & PF_EXITING) != 0) {
             return "/proc shows it exiting";
         }
         if ((flags & PF_SIGNALED) != 0) {
-            return "/proc shows it ended by a signal";
+            return "/proc shows it killed by a signal";
         }
         if ((pendingSignals & SIGKILL_PENDING) != 0) {
             return "SIGKILL is pending for it";

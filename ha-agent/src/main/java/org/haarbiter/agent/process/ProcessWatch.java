@@ -125,14 +125,14 @@ public final class ProcessWatch implements AutoCloseable {
             events.watch(process.pid());
             return events;
         } catch (LastErrorException e) {
-            return fallBackToPolling("the kernel takes no filter for its process events: " + LibC.describe(e));
+            return fallBackToPolling("the kernel rejects the process event filter: " + LibC.describe(e));
         }
     }
 
     private @Nullable ExitEvents fallBackToPolling(String reason) {
         LOG.info(
-                "the kernel's process events aren't available: {}. The server's process is looked at every {} ms instead,"
-                        + " which takes some processor time and notices its end up to so much later",
+                "kernel process events are unavailable: {}. Polling the server process every {} ms instead,"
+                        + " which uses some CPU time and delays exit detection by up to that interval",
                 reason,
                 noEventsPollMillis());
         return null;
@@ -153,7 +153,7 @@ public final class ProcessWatch implements AutoCloseable {
                 watched = null;
             }
         }
-        listener.onExit(process.instance(), "server process " + process.pid() + " ends: " + exitReason);
+        listener.onExit(process.instance(), "server process " + process.pid() + " exited: " + exitReason);
     }
 
     /** Stops the thread. */

@@ -246,13 +246,13 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         try {
             long length = LibC.pread(statFd, statMemory, STAT_BYTES, 0);
             reason = length <= 0
-                    ? "/proc has no entry of it any more"
+                    ? "/proc no longer lists it"
                     : stat.parse(statText, (int) length) ? stat.exitReason() : null;
         } catch (LastErrorException e) {
             if (e.getErrorCode() == LibC.EINTR) {
                 return null;
             }
-            reason = "/proc has no entry of it any more (" + LibC.describe(e) + ")";
+            reason = "/proc no longer lists it (" + LibC.describe(e) + ")";
         }
         if (reason != null) {
             exitReason = reason;
@@ -310,7 +310,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             // poll() ignores a negative descriptor.
             pollFds.setInt(8, wakeFd);
             if (LibC.poll(pollFds, 2, timeoutMillis) > 0 && pollFds.getShort(6) != 0) {
-                exitReason = "its pidfd reports the end";
+                exitReason = "its pidfd reports the exit";
                 return exitReason;
             }
         } catch (LastErrorException e) {
@@ -356,7 +356,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         try {
             Niceness.setProcess(pid, Niceness.MAX_NICE);
         } catch (IOException e) {
-            LOG.debug("the server's ending process {} keeps its priority: {}", pid, e.getMessage());
+            LOG.debug("cannot lower the priority of exiting server process {}: {}", pid, e.getMessage());
         }
     }
 
@@ -375,7 +375,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             boostCount++;
             return this::restorePriority;
         } catch (IOException e) {
-            LOG.debug("the server's process {} keeps its priority: {}", pid, e.getMessage());
+            LOG.debug("cannot raise the priority of server process {}: {}", pid, e.getMessage());
             return () -> {};
         }
     }
@@ -394,7 +394,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("the server's process {}, or a child of it, may go on before others: {}", pid, e.getMessage());
+            LOG.warn("cannot restore the priority of server process {} or of its children: {}", pid, e.getMessage());
         }
     }
 
@@ -427,7 +427,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         try {
             return Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip();
         } catch (IOException e) {
-            throw new IllegalStateException("/proc isn't readable: the agent needs Linux with /proc", e);
+            throw new IllegalStateException("/proc is not readable: the agent needs Linux with /proc", e);
         }
     }
 

@@ -60,9 +60,9 @@ public final class UnixSocket implements AutoCloseable {
             }
             IOException error = switch (e.getErrorCode()) {
                 case LibC.ENOENT -> new NoSuchFileException(path.toString());
-                case LibC.ECONNREFUSED -> new ConnectException("nobody listens at " + path);
-                case LibC.EAGAIN -> new IOException("the queue of connections that wait at " + path + " is full");
-                default -> new IOException("can't connect to " + path + ": " + LibC.describe(e));
+                case LibC.ECONNREFUSED -> new ConnectException("no process listens on " + path);
+                case LibC.EAGAIN -> new IOException("the listen queue of " + path + " is full");
+                default -> new IOException("cannot connect to " + path + ": " + LibC.describe(e));
             };
             error.initCause(e);
             throw error;
@@ -77,7 +77,7 @@ public final class UnixSocket implements AutoCloseable {
             LibC.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials, length);
             return credentials.getInt(0);
         } catch (LastErrorException e) {
-            throw new IOException("can't ask who serves the socket: " + LibC.describe(e), e);
+            throw new IOException("cannot read the socket's peer credentials: " + LibC.describe(e), e);
         }
     }
 
@@ -94,7 +94,7 @@ public final class UnixSocket implements AutoCloseable {
             }
             int count = (int) LibC.recv(fd, buffer, Math.min(length, BUFFER_BYTES), LibC.MSG_DONTWAIT);
             if (count <= 0) {
-                throw new EOFException("the server ended the connection");
+                throw new EOFException("the server closed the connection");
             }
             buffer.read(0, destination, offset, count);
             return count;
@@ -102,7 +102,7 @@ public final class UnixSocket implements AutoCloseable {
             if (e.getErrorCode() == LibC.EAGAIN || e.getErrorCode() == LibC.EINTR) {
                 return 0;
             }
-            throw new IOException("the connection to the server broke: " + LibC.describe(e), e);
+            throw new IOException("lost the connection to the server: " + LibC.describe(e), e);
         }
     }
 
@@ -116,14 +116,14 @@ public final class UnixSocket implements AutoCloseable {
         try {
             while (sent < length) {
                 if (!await(LibC.POLLOUT, deadlineNanos)) {
-                    throw new IOException("the server doesn't read what is sent to it");
+                    throw new IOException("write timed out: the server is not reading from its socket");
                 }
                 int count = Math.min(length - sent, BUFFER_BYTES);
                 buffer.write(0, source, sent, count);
                 sent += (int) LibC.send(fd, buffer, count, LibC.MSG_NOSIGNAL | LibC.MSG_DONTWAIT);
             }
         } catch (LastErrorException e) {
-            throw new IOException("the connection to the server broke: " + LibC.describe(e), e);
+            throw new IOException("lost the connection to the server: " + LibC.describe(e), e);
         }
     }
 

@@ -126,12 +126,12 @@ public final class AdminCommandBinder {
         try {
             return component.getAccessor().invoke(instance);
         } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("a record's component can't be read: " + component, e);
+            throw new IllegalStateException("cannot read record component " + component, e);
         }
     }
 
     private static IllegalArgumentException missingField(String field, String action) {
-        return new IllegalArgumentException(field + ": missing (" + action + " needs it)");
+        return new IllegalArgumentException(field + ": missing (required by " + action + ")");
     }
 
     private static boolean isOptional(RecordComponent component) {
@@ -186,7 +186,7 @@ public final class AdminCommandBinder {
         } catch (InvocationTargetException e) {
             throw new IllegalArgumentException(path + e.getCause(), e);
         } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException(type + " isn't a record of the API", e);
+            throw new IllegalStateException(type + " is not an API record", e);
         }
     }
 
@@ -225,7 +225,7 @@ public final class AdminCommandBinder {
                     || !json.canConvertToLong()
                     || json.longValue() < 0
                     || json.longValue() > max) {
-                throw invalidValue(field, json, "a whole number, 0 or more");
+                throw invalidValue(field, json, "a non-negative integer");
             }
             return type == int.class ? (Object) json.intValue() : (Object) json.longValue();
         }
@@ -238,7 +238,7 @@ public final class AdminCommandBinder {
 
     private static String readText(String field, JsonNode json, boolean verbatim) {
         if (!json.isTextual()) {
-            throw invalidValue(field, json, "a text");
+            throw invalidValue(field, json, "a string");
         }
         String text = verbatim ? json.textValue() : json.textValue().strip();
         if (text.length() > MAX_TEXT_LENGTH || text.chars().anyMatch(Character::isISOControl)) {

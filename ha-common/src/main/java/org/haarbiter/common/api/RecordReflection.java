@@ -19,7 +19,7 @@ public final class RecordReflection {
                     .map(RecordComponent::getType)
                     .toArray(Class<?>[]::new));
         } catch (NoSuchMethodException e) {
-            throw new IllegalStateException("a record without its constructor: " + type, e);
+            throw new IllegalStateException("no canonical constructor in " + type, e);
         }
     }
 

@@ -33,7 +33,7 @@ public final class BoundedBody implements HttpResponse.BodySubscriber<byte[]> {
         private static final long serialVersionUID = 1L;
 
         TooLongException(int maxBytes) {
-            super("the answer has more than " + maxBytes + " bytes");
+            super("the response exceeds " + maxBytes + " bytes");
         }
     }
 

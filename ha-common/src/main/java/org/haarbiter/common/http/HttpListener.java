@@ -242,8 +242,7 @@ public final class HttpListener implements AutoCloseable {
                 timeout.cancel(false);
             }
             if (busy || request.decoderResult().isFailure()) {
-                recordRejection(
-                        context, busy ? "a request before the last one was answered" : "it sent no request of HTTP");
+                recordRejection(context, busy ? "request sent before the previous response" : "malformed HTTP request");
                 context.close();
                 return;
             }
@@ -269,10 +268,10 @@ public final class HttpListener implements AutoCloseable {
                 boolean last = requestCount >= MAX_ANONYMOUS_REQUESTS;
                 executor.execute(() -> respond(context, decoded, keepAlive, last));
             } catch (URISyntaxException e) {
-                recordRejection(context, "it asked for no path");
+                recordRejection(context, "invalid request path");
                 context.close();
             } catch (RejectedExecutionException e) {
-                recordRejection(context, "more requests than can be answered");
+                recordRejection(context, "too many concurrent requests");
                 context.close();
             }
         }
@@ -299,7 +298,7 @@ public final class HttpListener implements AutoCloseable {
                                 keepAlive,
                                 trusted ? IDLE_TIMEOUT_MILLIS : ANONYMOUS_IDLE_MILLIS));
             } catch (RejectedExecutionException e) {
-                LOG.debug("{}: an answer that nobody gets, since the port is closed", name, e);
+                LOG.debug("{}: dropped a response because the listener is closed", name, e);
             }
         }
 

@@ -146,7 +146,7 @@ public final class JsonHttpClient {
                         node.toString(), certificate.getNotAfter().toInstant());
             }
         } catch (SSLPeerUnverifiedException e) {
-            throw new IllegalStateException("a node whose certificate wasn't checked has answered", e);
+            throw new IllegalStateException("response from a node with an unverified certificate", e);
         }
     }
 
@@ -172,7 +172,7 @@ public final class JsonHttpClient {
             throw HttpClientException.timeout(operation);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw HttpClientException.timeout(operation + ": this program is being stopped");
+            throw HttpClientException.timeout(operation + ": interrupted by shutdown");
         } catch (ExecutionException e) {
             throw translate(e, operation);
         }
@@ -208,9 +208,9 @@ public final class JsonHttpClient {
         try {
             body = bytes.length == 0 ? MissingNode.getInstance() : mapper.readTree(bytes);
         } catch (StreamConstraintsException e) {
-            throw HttpClientException.tooLong("the answer has more than there is room for: " + e.getOriginalMessage());
+            throw HttpClientException.tooLong("the response is too large: " + e.getOriginalMessage());
         } catch (IOException e) {
-            throw HttpClientException.rejected(response.statusCode(), "the answer can't be read: " + truncate(text));
+            throw HttpClientException.rejected(response.statusCode(), "cannot parse the response: " + truncate(text));
         }
         if (response.statusCode() >= 300) {
             String reason = body.at("/error/root_cause/0/reason")

@@ -93,7 +93,7 @@ final class ConfigDriftCheck {
             case ConfigSnapshot.DATABASES ->
                 Problem.warning(
                         ProblemCode.CONFIGURATION_DRIFT,
-                        comparison + " A replica applies changes to a database that it lacks to another database.",
+                        comparison + " A replica applies changes for a missing database to another database.",
                         "Set the same value in the configuration file and restart the server.");
             case ConfigSnapshot.MODULES -> {
                 String missing = subtract(primaryValue, replicaValue);

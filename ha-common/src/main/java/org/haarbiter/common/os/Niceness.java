@@ -67,7 +67,7 @@ public final class Niceness {
         try {
             return LibC.getpriority(PRIO_PROCESS, thread);
         } catch (LastErrorException e) {
-            throw new IOException("the niceness of thread " + thread + " isn't known: errno " + e.getErrorCode(), e);
+            throw new IOException("cannot read the niceness of thread " + thread + ": errno " + e.getErrorCode(), e);
         }
     }
 
@@ -88,7 +88,7 @@ public final class Niceness {
         } catch (LastErrorException e) {
             if (e.getErrorCode() != ESRCH) {
                 throw new IOException(
-                        "thread " + thread + " can't have niceness " + niceness + ": errno " + e.getErrorCode(), e);
+                        "cannot set thread " + thread + " to niceness " + niceness + ": errno " + e.getErrorCode(), e);
             }
         }
     }
@@ -108,7 +108,7 @@ public final class Niceness {
                 }
             }
         } catch (IOException e) {
-            LOG.warn("the JVM's compilers go before others: {}", e.getMessage());
+            LOG.warn("cannot lower the priority of the JIT compiler threads: {}", e.getMessage());
         }
     }
 

@@ -61,7 +61,7 @@ public final class MessageDecoder {
      */
     public Heartbeat heartbeat(HeartbeatMessage message) throws WireException {
         if (!message.hasReport()) {
-            throw new WireException("heartbeat.report", "missing", "given");
+            throw new WireException("heartbeat.report", "missing", "present");
         }
         ranges = 0;
         Heartbeat full = new Heartbeat(
@@ -117,7 +117,7 @@ public final class MessageDecoder {
      */
     public static HeartbeatResponse response(HeartbeatResponseMessage message) throws WireException {
         if (!message.hasGoal()) {
-            throw new WireException("response.goal", "missing", "given");
+            throw new WireException("response.goal", "missing", "present");
         }
         return new HeartbeatResponse(
                 message.getSession(), nonNegative("response.sequence", message.getSequence()), goal(message.getGoal()));
@@ -132,7 +132,7 @@ public final class MessageDecoder {
     public static HeartbeatResponse response(DeltaResponseMessage message, @Nullable HeartbeatResponse base)
             throws WireException {
         if (base == null) {
-            throw new WireException("frame", "a brief answer", "a whole one first");
+            throw new WireException("frame", "a delta response", "preceded by a full response");
         }
         return new HeartbeatResponse(
                 base.session(),
@@ -266,7 +266,7 @@ public final class MessageDecoder {
 
     private static TreeMap<String, String> texts(String field, List<NamedTextMessage> texts) throws WireException {
         if (texts.size() > ConfigSnapshot.MAX_ENTRIES) {
-            throw new WireException(field, texts.size() + " texts", "at most " + ConfigSnapshot.MAX_ENTRIES);
+            throw new WireException(field, texts.size() + " entries", "at most " + ConfigSnapshot.MAX_ENTRIES);
         }
         TreeMap<String, String> sanitized = new TreeMap<>();
         for (NamedTextMessage text : texts) {
@@ -279,7 +279,7 @@ public final class MessageDecoder {
 
     private static ClusterNode node(PositionKind kind, ClusterNodeMessage message) throws WireException {
         if (!kind.streamed()) {
-            throw new WireException("report.node", "given", "missing: the member is one server");
+            throw new WireException("report.node", "present", "absent: the member is a single server");
         }
         if (message.getNodesCount() > WireLimits.MAX_NODES) {
             throw new WireException(
@@ -436,7 +436,7 @@ public final class MessageDecoder {
 
     private static HostPort hostPort(String field, boolean present, HostPortMessage message) throws WireException {
         if (!present) {
-            throw new WireException(field, "missing", "given");
+            throw new WireException(field, "missing", "present");
         }
         if (!HOST.matcher(message.getHost()).matches()) {
             throw new WireException(field + ".host", message.getHost(), "a name or an address");
@@ -509,7 +509,7 @@ public final class MessageDecoder {
 
     private static long nonNegativeOrUnknown(String field, long value) throws WireException {
         if (value < -1) {
-            throw new WireException(field, value, "0 or more, or -1 where unknown");
+            throw new WireException(field, value, "0 or more, or -1 if unknown");
         }
         return value;
     }
@@ -520,7 +520,7 @@ public final class MessageDecoder {
         }
         String sanitized = bounded(field, text, WireLimits.MAX_NAME);
         if (!sanitized.equals(text)) {
-            throw new WireException(field, "'" + sanitized + "'", "letters, digits and signs");
+            throw new WireException(field, "'" + sanitized + "'", "printable characters");
         }
         return text;
     }
@@ -554,7 +554,7 @@ public final class MessageDecoder {
 
     private static List<String> messages(String field, List<String> texts) throws WireException {
         if (texts.size() > WireLimits.MAX_LIST_SIZE) {
-            throw new WireException(field, texts.size() + " sentences", "at most " + WireLimits.MAX_LIST_SIZE);
+            throw new WireException(field, texts.size() + " messages", "at most " + WireLimits.MAX_LIST_SIZE);
         }
         List<String> sanitized = new ArrayList<>();
         for (String text : texts) {

@@ -99,8 +99,8 @@ public final class ConnectionLimits {
                 Reason.CONNECTIONS,
                 address,
                 totalCount > maxConnections
-                        ? maxConnections + " connections are open, the most there may be"
-                        : maxPerAddress + " connections of this address are open, the most there may be",
+                        ? "the limit of " + maxConnections + " connections is reached"
+                        : "the limit of " + maxPerAddress + " connections per address is reached",
                 nowNanos);
         return false;
     }
@@ -132,7 +132,7 @@ public final class ConnectionLimits {
                 .isPresent()) {
             // The message may contain client input.
             LOG.warn(
-                    "{}: refused to {}: {}",
+                    "{}: rejected {}: {}",
                     port,
                     address,
                     TextSanitizer.sanitize(TextSanitizer.redactTlsRecord(message)));

@@ -26,7 +26,7 @@ public final class RejectionMetrics extends Collector {
     public List<MetricFamilySamples> collect() {
         CounterMetricFamily rejected = new CounterMetricFamily(
                 "ha_requests_rejected",
-                "what the ports refused (of masters agents, raft, sentinel and admin; of agents agents, metrics, health and backup): connections (too many), rate (too much in a short time), protocol (malformed, too long, no or a wrong certificate), access (who asks isn't known or may not do that)",
+                "rejections by listener (masters: agents, raft, sentinel, admin; agents: agents, metrics, health, backup) and reason: connections (too many), rate (rate limit exceeded), protocol (malformed, too long, missing or wrong certificate), access (unauthenticated or unauthorized)",
                 List.of("port", "reason"));
         for (ConnectionLimits port : ports.get()) {
             for (Map.Entry<String, Long> count : port.rejections().entrySet()) {

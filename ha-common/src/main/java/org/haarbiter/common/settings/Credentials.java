@@ -29,7 +29,7 @@ public record Credentials(String user, String password) {
             if (TRUNCATED_BY_COMMENT.matcher(line).find()) {
                 throw new SettingsException(
                         file + ":" + lineNumber
-                                + ": YAML takes what follows ' #' for a comment, and not for a part of the value"
+                                + ": YAML treats the text after ' #' as a comment, not as part of the value"
                                 + quoteHint,
                         null);
             }
@@ -43,7 +43,7 @@ public record Credentials(String user, String password) {
             }
             int line = marked.getProblemMark().map(mark -> mark.getLine() + 1).orElse(1);
             throw new SettingsException(
-                    file + ":" + line + ": the value has a character that means something else in YAML" + quoteHint, e);
+                    file + ":" + line + ": the value contains a YAML special character" + quoteHint, e);
         }
         return reader.read(root -> new Credentials(root.string("user"), root.secret("password")));
     }
@@ -53,7 +53,7 @@ public record Credentials(String user, String password) {
         try {
             return read(file);
         } catch (SettingsException e) {
-            section.check(false, key, file, "must hold 'user' and 'password': " + e.getMessage());
+            section.check(false, key, file, "must contain 'user' and 'password': " + e.getMessage());
             return new Credentials("?", "?");
         }
     }

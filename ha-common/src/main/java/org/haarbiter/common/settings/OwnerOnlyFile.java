@@ -28,10 +28,14 @@ public final class OwnerOnlyFile {
             Set<PosixFilePermission> permissions = EnumSet.copyOf(Files.getPosixFilePermissions(path));
             if (permissions.removeAll(OTHERS_PERMISSIONS)) {
                 Files.setPosixFilePermissions(path, permissions);
-                LOG.info("{}: others may not read it any more", path);
+                LOG.info("{}: removed the permissions for other users", path);
             }
         } catch (IOException e) {
-            LOG.warn("{}: others can read it (chmod o= {}): {}", path, path, e.toString());
+            LOG.warn(
+                    "{}: cannot remove the permissions for other users (run: chmod o= {}): {}",
+                    path,
+                    path,
+                    e.toString());
         }
     }
 
@@ -52,12 +56,12 @@ public final class OwnerOnlyFile {
         } catch (NoSuchFileException e) {
             throw new SettingsException(file + ": not found (must be a file that only its owner can read)", e);
         } catch (IOException e) {
-            throw new SettingsException(file + ": its permissions can't be read (" + e + ")", e);
+            throw new SettingsException(file + ": cannot read its permissions (" + e + ")", e);
         }
         if (!OWNER_PERMISSIONS.containsAll(permissions)) {
             throw new SettingsException(
                     file + ": permissions " + PosixFilePermissions.toString(permissions)
-                            + " (must be rw------- or r--------: it holds a secret; run: chmod 600 " + file + ")",
+                            + " (must be rw------- or r--------: it contains a secret; run: chmod 600 " + file + ")",
                     null);
         }
     }

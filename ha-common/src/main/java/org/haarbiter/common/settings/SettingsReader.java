@@ -83,7 +83,7 @@ public final class SettingsReader {
         } catch (CharacterCodingException e) {
             throw new SettingsException(file + ": not UTF-8 (must be a text file in UTF-8)", e);
         } catch (IOException e) {
-            throw new SettingsException(file + ": can't be read (" + e + "); must be a readable file", e);
+            throw new SettingsException(file + ": cannot be read (" + e + "); must be a readable file", e);
         }
     }
 

@@ -53,15 +53,12 @@ public final class SettingsSection {
         for (NodeTuple tuple : node == null ? List.<NodeTuple>of() : node.getValue()) {
             int keyLine = SettingsReader.lineOf(tuple.getKeyNode(), line);
             if (!(tuple.getKeyNode() instanceof ScalarNode key)) {
-                reader.addError(keyLine, prefix + "?", "the key is a list or a mapping (must be a word)");
+                reader.addError(keyLine, prefix + "?", "the key is a list or a mapping (must be a string)");
                 continue;
             }
             Entry earlier = entries.putIfAbsent(key.getValue(), new Entry(tuple.getValueNode(), keyLine));
             if (earlier != null) {
-                errorAt(
-                        keyLine,
-                        key.getValue(),
-                        "given twice (must be given once; it stands in line " + earlier.line + " too)");
+                errorAt(keyLine, key.getValue(), "duplicate key (also on line " + earlier.line + ")");
             }
         }
     }
@@ -122,7 +119,7 @@ public final class SettingsSection {
         if (node instanceof ScalarNode scalar && !scalar.getValue().isEmpty()) {
             return scalar.getValue();
         }
-        error(key, node == null ? "missing (must be given)" : "(must be a text, not empty)");
+        error(key, node == null ? "missing (must be given)" : "(must be a non-empty string)");
         return "?";
     }
 
@@ -189,12 +186,12 @@ public final class SettingsSection {
 
     /** A required path, resolved against the directory of the settings file. */
     public Path path(String key) {
-        return required(key, Path.of("?"), "a path of a file", this::toPath);
+        return required(key, Path.of("?"), "a file path", this::toPath);
     }
 
     /** An optional path, resolved against the directory of the settings file. The fallback is not resolved. */
     public Path path(String key, Path fallback) {
-        return optional(key, fallback, "a path of a file", this::toPath);
+        return optional(key, fallback, "a file path", this::toPath);
     }
 
     /** A mapping of strings, in file order; empty if absent. */
@@ -302,7 +299,7 @@ public final class SettingsSection {
             for (Node element : sequence.getValue()) {
                 T value = parse(key, element, expected, parser);
                 if (value != null && !values.add(value)) {
-                    errorAt(SettingsReader.lineOf(element, line), key, value + " (must stand in the list once)");
+                    errorAt(SettingsReader.lineOf(element, line), key, value + " (must be listed only once)");
                 }
             }
             check(
@@ -381,7 +378,7 @@ public final class SettingsSection {
                 nearest = candidate;
             }
         }
-        return nearest != null ? "did you mean " + nearest + "?" : "known here: " + String.join(", ", knownKeys);
+        return nearest != null ? "did you mean " + nearest + "?" : "valid keys: " + String.join(", ", knownKeys);
     }
 
     /** The Levenshtein distance. */

@@ -56,7 +56,7 @@ final class NotifySocket implements AutoCloseable {
         try {
             this.fd = LibC.socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
         } catch (LastErrorException e) {
-            throw new IOException("no socket can be made (" + e.getMessage() + ")", e);
+            throw new IOException("cannot create a socket (" + e.getMessage() + ")", e);
         }
     }
 
@@ -65,7 +65,7 @@ final class NotifySocket implements AutoCloseable {
         byte[] bytes = name.getBytes(StandardCharsets.UTF_8);
         boolean abstractName = name.startsWith("@");
         if ((!abstractName && !name.startsWith("/")) || bytes.length < 2) {
-            throw new IOException("'" + name + "' isn't supported (must be an absolute path, or '@' and a name)");
+            throw new IOException("'" + name + "' is not supported (must be an absolute path, or '@' and a name)");
         }
         if (bytes.length >= PATH_BYTES) {
             throw new IOException("'" + name + "' has " + bytes.length + " bytes (must be fewer than 108)");
@@ -94,8 +94,8 @@ final class NotifySocket implements AutoCloseable {
         } catch (LastErrorException e) {
             String reason = switch (e.getErrorCode()) {
                 case ENOENT -> "there is no such socket";
-                case ECONNREFUSED -> "nobody listens at it";
-                case EACCES -> "this user may not write to it";
+                case ECONNREFUSED -> "connection refused";
+                case EACCES -> "permission denied";
                 case EAGAIN -> "its queue is full";
                 default -> String.valueOf(e.getMessage());
             };

@@ -65,7 +65,7 @@ public final class SystemdNotifier implements AutoCloseable {
             return new SystemdNotifier(name, socket, TimeUnit.MICROSECONDS.toNanos(watchdogMicros(environment, pid)));
         } catch (IOException | LinkageError e) {
             LOG.error(
-                    "NOTIFY_SOCKET: {}: the service manager isn't told that this process is ready, and may end it",
+                    "NOTIFY_SOCKET: {}: cannot report readiness, so the service manager may kill this process",
                     e.getMessage());
             return none();
         }
@@ -78,7 +78,10 @@ public final class SystemdNotifier implements AutoCloseable {
             return 0;
         }
         if (!watchdogPid.isEmpty() && !watchdogPid.equals(Long.toString(pid))) {
-            LOG.info("the watchdog is for process {}, not for this one ({}): it isn't fed", watchdogPid, pid);
+            LOG.info(
+                    "the watchdog is for process {}, not for this one ({}): watchdog pings are disabled",
+                    watchdogPid,
+                    pid);
             return 0;
         }
         try {
@@ -89,7 +92,8 @@ public final class SystemdNotifier implements AutoCloseable {
         } catch (NumberFormatException e) {
             // Logged below, like a non-positive number.
         }
-        LOG.error("WATCHDOG_USEC: '{}' (must be a number of microseconds above 0): the watchdog isn't fed", micros);
+        LOG.error(
+                "WATCHDOG_USEC: '{}' (must be a number of microseconds above 0): watchdog pings are disabled", micros);
         return 0;
     }
 
@@ -165,13 +169,13 @@ public final class SystemdNotifier implements AutoCloseable {
         } catch (IOException e) {
             if (!Objects.equals(lastError, e.getMessage())) {
                 lastError = e.getMessage();
-                LOG.error("NOTIFY_SOCKET {}: {}: the service manager doesn't hear of this process", name, lastError);
+                LOG.error("NOTIFY_SOCKET {}: {}: cannot notify the service manager", name, lastError);
             }
             return;
         }
         if (lastError != null) {
             lastError = null;
-            LOG.info("NOTIFY_SOCKET {}: the service manager hears of this process again", name);
+            LOG.info("NOTIFY_SOCKET {}: notifications reach the service manager again", name);
         }
         readySent = ready;
         sentStatus = status;

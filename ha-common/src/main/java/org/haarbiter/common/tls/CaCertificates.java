@@ -50,7 +50,7 @@ public final class CaCertificates {
                 return trustManager;
             }
         }
-        throw new CertificateException("this Java checks no certificates");
+        throw new CertificateException("this Java runtime has no X.509 trust manager");
     }
 
     /**

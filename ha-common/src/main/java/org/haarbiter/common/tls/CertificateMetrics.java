@@ -18,11 +18,11 @@ public final class CertificateMetrics extends Collector {
         return List.of(
                 new GaugeMetricFamily(
                         "ha_certificate_expiry_timestamp_seconds",
-                        "when the first of the certificates in use ends, the authority's among them, in seconds since 1970",
+                        "the earliest expiry among the certificates in use, including the CA's, in seconds since 1970",
                         tls.expiresAt().getEpochSecond()),
                 new GaugeMetricFamily(
                         "ha_certificate_files_unusable",
-                        "1 while the TLS files can't be used as they are now, so that those read before stay in use, otherwise 0",
+                        "1 while the current TLS files are unusable and the previously loaded ones stay in use, otherwise 0",
                         tls.problem().isEmpty() ? 0 : 1));
     }
 }

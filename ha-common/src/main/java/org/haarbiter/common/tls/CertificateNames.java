@@ -73,7 +73,7 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
                 }
             }
         } catch (InvalidNameException e) {
-            throw new IllegalStateException("the JDK writes a name that it can't read", e);
+            throw new IllegalStateException("cannot parse a subject name formatted by the JDK", e);
         }
         Collection<List<?>> alternatives;
         try {
@@ -100,6 +100,6 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
     /** The names as text, for messages. */
     @Override
     public String toString() {
-        return names.isEmpty() ? "nobody" : TextSanitizer.sanitize(String.join(", ", names));
+        return names.isEmpty() ? "an unnamed peer" : TextSanitizer.sanitize(String.join(", ", names));
     }
 }

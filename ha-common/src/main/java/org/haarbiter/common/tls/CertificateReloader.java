@@ -110,7 +110,7 @@ public final class CertificateReloader implements AutoCloseable {
             }
         } catch (RuntimeException e) {
             // An uncaught exception would silently cancel the scheduled task.
-            LOG.error("tls: looking for renewed files failed; it is tried again", e);
+            LOG.error("tls: cannot check for renewed files; will retry", e);
         }
     }
 

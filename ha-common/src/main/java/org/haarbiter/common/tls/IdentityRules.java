@@ -36,19 +36,19 @@ public record IdentityRules(
     static IdentityRules read(SettingsSection section) {
         IdentityRules rules = new IdentityRules(
                 section.string(
-                        "agent-name", DEFAULTS.agent(), AGENT, "a name with {cluster}, {group} and {member} in it"),
+                        "agent-name", DEFAULTS.agent(), AGENT, "a name that contains {cluster}, {group} and {member}"),
                 section.string(
                         "master-name",
                         DEFAULTS.master(),
                         MASTER,
-                        "a name with {cluster} in it, and {name} for what differs"),
+                        "a name that contains {cluster}, with {name} for the variable part"),
                 null);
         String master = expand(rules.master, Map.of("cluster", "c1", "name", "m1"));
         section.check(
                 !rules.isAnyAgent(new CertificateNames(List.of(master), List.of(), List.of())),
                 "master-name",
                 rules.master,
-                "another than agent-name: " + master + " would be an agent, too");
+                "must not overlap with agent-name: " + master + " would also identify an agent");
         return rules;
     }
 
@@ -92,26 +92,26 @@ public record IdentityRules(
                 String group = matcher.group("group");
                 return names -> isAgent(names, Map.of("group", Pattern.quote(group)))
                         ? null
-                        : "its certificate is that of " + names + " (must be that of an agent of group " + group + ")";
+                        : "its certificate belongs to " + names + " (must belong to an agent of group " + group + ")";
             }
         }
         return names ->
-                isAgent(names, Map.of()) ? null : "its certificate is that of " + names + " (must be an agent's)";
+                isAgent(names, Map.of()) ? null : "its certificate belongs to " + names + " (must be an agent's)";
     }
 
     /** A verifier that accepts any agent of the cluster. */
     public PeerVerifier anyClusterAgent() {
         return names -> isAgent(names, Map.of())
                 ? null
-                : "its certificate is that of " + names + " (must be an agent's: " + agentName("GROUP", "MEMBER") + ")";
+                : "its certificate belongs to " + names + " (must be an agent's: " + agentName("GROUP", "MEMBER") + ")";
     }
 
     /** A verifier that accepts only the agent of this member. */
     public PeerVerifier agentOf(String group, String member) {
         return names -> isAgent(names, Map.of("group", Pattern.quote(group), "member", Pattern.quote(member)))
                 ? null
-                : "its certificate is that of " + names + " (must name " + agentName(group, member)
-                        + ": an agent speaks for its own member only)";
+                : "its certificate belongs to " + names + " (must name " + agentName(group, member)
+                        + ": an agent may act only for its own member)";
     }
 
     /**
@@ -129,7 +129,7 @@ public record IdentityRules(
     public PeerVerifier anyMaster() {
         return names -> !isAnyAgent(names) && matches(names, master, withClusterPattern(Map.of()))
                 ? null
-                : "its certificate is that of " + names + " (must name a master: "
+                : "its certificate belongs to " + names + " (must name a master: "
                         + expand(master, cluster == null ? Map.of() : Map.of("cluster", cluster)) + ")";
     }
 

@@ -29,7 +29,7 @@ final class RevocationList {
             throw new SettingsException(file + ": not found (must be a file of serial numbers, which may be empty)", e);
         } catch (IOException e) {
             throw new SettingsException(
-                    file + ": can't be read (" + e + "); must be a file of serial numbers, which may be empty", e);
+                    file + ": cannot be read (" + e + "); must be a file of serial numbers, which may be empty", e);
         }
         Set<BigInteger> serials = new HashSet<>();
         for (int i = 0; i < lines.size(); i++) {

@@ -15,29 +15,29 @@ public abstract class ServerTrustManager extends X509ExtendedTrustManager {
     @Override
     public final void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
             throws CertificateException {
-        throw new CertificateException("not over a socket");
+        throw new CertificateException("only socket connections are supported");
     }
 
     @Override
     public final void checkServerTrusted(X509Certificate[] chain, String type) throws CertificateException {
-        throw new CertificateException("not over a socket");
+        throw new CertificateException("only socket connections are supported");
     }
 
     @Override
     public final void checkClientTrusted(X509Certificate[] chain, String type, Socket socket)
             throws CertificateException {
-        throw new CertificateException("nobody is asked for one");
+        throw new CertificateException("client certificates are not supported");
     }
 
     @Override
     public final void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
             throws CertificateException {
-        throw new CertificateException("nobody is asked for one");
+        throw new CertificateException("client certificates are not supported");
     }
 
     @Override
     public final void checkClientTrusted(X509Certificate[] chain, String type) throws CertificateException {
-        throw new CertificateException("nobody is asked for one");
+        throw new CertificateException("client certificates are not supported");
     }
 
     @Override

@@ -146,7 +146,7 @@ public final class TlsContext {
                     expiresAt());
             return true;
         } catch (SettingsException e) {
-            problem = e.getMessage() + "; the certificate that was read before stays in use until " + expiresAt();
+            problem = e.getMessage() + "; the previously loaded certificate stays in use until " + expiresAt();
             return false;
         }
     }
@@ -162,7 +162,7 @@ public final class TlsContext {
     private static void closeIfInvalid(TrackedConnection connection, @Nullable String error) {
         if (error != null) {
             LOG.warn(
-                    "tls: the connection with {} is closed: {}",
+                    "tls: closing the connection with {}: {}",
                     connection.channel().remoteAddress(),
                     error);
             var unused = connection.channel().close();
@@ -209,7 +209,7 @@ public final class TlsContext {
         LoadedFiles current = loaded;
         BigInteger serial = chain.get(0).getSerialNumber();
         if (current.content().revokedSerials().contains(serial)) {
-            return "its certificate, " + serial.toString(16) + ", is in " + settings.revokedSerialsFile();
+            return "its certificate, " + serial.toString(16) + ", is revoked in " + settings.revokedSerialsFile();
         }
         try {
             PKIXParameters parameters = new PKIXParameters(current.trustAnchors());
@@ -228,7 +228,7 @@ public final class TlsContext {
                     .validate(CertificateFactory.getInstance("X.509").generateCertPath(path), parameters);
             return null;
         } catch (GeneralSecurityException e) {
-            return "its certificate, " + serial.toString(16) + ", isn't valid any more: " + e.getMessage();
+            return "its certificate, " + serial.toString(16) + ", is no longer valid: " + e.getMessage();
         }
     }
 
@@ -325,7 +325,7 @@ public final class TlsContext {
                     caCertificates.stream().map(ca -> new TrustAnchor(ca, null)).collect(Collectors.toSet());
             return new LoadedFiles(content, CertificateNames.of(chain.get(0)), server, client, expiresAt, anchors);
         } catch (SSLException e) {
-            throw new SettingsException("tls: " + settings.certificate() + " can't be used: " + e.getMessage(), e);
+            throw new SettingsException("tls: " + settings.certificate() + " cannot be used: " + e.getMessage(), e);
         }
     }
 
@@ -344,7 +344,7 @@ public final class TlsContext {
                     .build();
             return ((JdkSslContext) client).context();
         } catch (SSLException e) {
-            throw new SettingsException(ca + " can't be used: " + e.getMessage(), e);
+            throw new SettingsException(ca + " cannot be used: " + e.getMessage(), e);
         }
     }
 
@@ -384,7 +384,7 @@ public final class TlsContext {
             }
             return ((JdkSslContext) builder.build()).context();
         } catch (IOException | GeneralSecurityException e) {
-            throw new SettingsException(ca + " can't be used: " + e.getMessage(), e);
+            throw new SettingsException(ca + " cannot be used: " + e.getMessage(), e);
         }
     }
 
@@ -427,7 +427,7 @@ public final class TlsContext {
             throw new SettingsException(file + ": not found (must be a file with certificates in PEM)", e);
         } catch (IOException e) {
             throw new SettingsException(
-                    file + ": can't be read (" + e + "); must be a file with certificates in PEM", e);
+                    file + ": cannot be read (" + e + "); must be a file with certificates in PEM", e);
         }
     }
 
@@ -472,7 +472,7 @@ public final class TlsContext {
                 // Try the next algorithm; the last failure is reported.
                 lastFailure = e;
             } catch (GeneralSecurityException e) {
-                throw new IllegalStateException("every JDK knows " + algorithm, e);
+                throw new IllegalStateException("every JDK supports " + algorithm, e);
             }
         }
         throw new SettingsException(
@@ -507,8 +507,7 @@ public final class TlsContext {
         }
         if (!matches) {
             throw new SettingsException(
-                    settings.key() + ": another key than that of " + settings.certificate()
-                            + " (must be its private key)",
+                    settings.key() + ": does not match " + settings.certificate() + " (must be its private key)",
                     cause);
         }
     }

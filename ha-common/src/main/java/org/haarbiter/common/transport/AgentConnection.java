@@ -99,7 +99,7 @@ public final class AgentConnection {
         }
         String problem = identityRules.agentOf(group, member).verify(names);
         if (problem != null) {
-            throw new WireException("it speaks for " + member + " of group " + group + ", and " + problem);
+            throw new WireException("it claims to be " + member + " of group " + group + ", but " + problem);
         }
         verifiedGroup = group;
         verifiedMember = member;

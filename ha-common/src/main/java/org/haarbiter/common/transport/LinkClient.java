@@ -240,7 +240,7 @@ public final class LinkClient implements AutoCloseable {
         try {
             resolved = InetAddress.getByName(remote.host());
         } catch (UnknownHostException e) {
-            reason = "the name " + remote.host() + " isn't found";
+            reason = "cannot resolve " + remote.host();
         }
         InetAddress result = resolved;
         String message = reason;
@@ -301,11 +301,11 @@ public final class LinkClient implements AutoCloseable {
         boolean wasConnected = connected;
         connected = false;
         if ((failure == null || (versionMismatch && !mismatchLogged)) && !closed) {
-            LOG.warn("link to {} {}: {}; trying again", peerLabel, remote, reason);
+            LOG.warn("link to {} {}: {}; retrying", peerLabel, remote, reason);
         }
         mismatchLogged = versionMismatch;
         failure = "link to " + peerLabel + " " + remote + ": " + reason
-                + (versionMismatch ? "" : " (must be a running process that this machine reaches)");
+                + (versionMismatch ? "" : " (must be running and reachable from this host)");
         if (!closed) {
             // Add jitter, so that the agents of a restarted master do not all reconnect at once.
             int delay = backoffMillis / 2 + ThreadLocalRandom.current().nextInt(backoffMillis / 2 + 1);
@@ -353,7 +353,7 @@ public final class LinkClient implements AutoCloseable {
                             context.pipeline().get(SslHandler.class).engine().getSession();
                     String problem = verifier.verify(CertificateNames.of(session));
                     if (problem == null && tls != null && !tls.track(session, context.channel())) {
-                        problem = "its certificate is refused";
+                        problem = "its certificate is rejected";
                     }
                     if (problem == null) {
                         onReady(context);
@@ -401,7 +401,7 @@ public final class LinkClient implements AutoCloseable {
             idleTicks++;
             if ((long) idleTicks * settings.pingMillis() >= settings.deadMillis()) {
                 timedOut = true;
-                recordReason("nothing heard from it for " + settings.deadMillis() + " ms");
+                recordReason("nothing received for " + settings.deadMillis() + " ms");
                 var unused = context.close();
                 return;
             }
@@ -432,7 +432,7 @@ public final class LinkClient implements AutoCloseable {
                             bytes,
                             context.channel(),
                             () -> LOG.warn(
-                                    "link to {} {}: more than {} answers a second; it is read more slowly",
+                                    "link to {} {}: more than {} responses per second; throttling",
                                     peerLabel,
                                     remote,
                                     settings.framesPerSecond()));
@@ -468,7 +468,7 @@ public final class LinkClient implements AutoCloseable {
                     onFrameReceived();
                 }
                 case HEARTBEAT, DELTA_HEARTBEAT, PEER_LEASE_REQUEST, PING, BODY_NOT_SET ->
-                    throw new WireException("frame: " + frame.getBodyCase() + " (must be an answer or a pong)");
+                    throw new WireException("frame: " + frame.getBodyCase() + " (must be a response or a pong)");
             }
         }
 
@@ -497,7 +497,7 @@ public final class LinkClient implements AutoCloseable {
             Throwable root = Frames.unwrap(error);
             recordReason(Frames.describe(error));
             if (!(root instanceof IOException || root instanceof WireException)) {
-                LOG.error("link to {} {}: a defect; closed", peerLabel, remote, root);
+                LOG.error("link to {} {}: internal error; closed", peerLabel, remote, root);
             }
             var unused = context.close();
         }
@@ -518,9 +518,9 @@ public final class LinkClient implements AutoCloseable {
         private void onClosed() {
             String message = reason == null ? "the other end closed the connection" : reason;
             if (established && !frameReceived && !timedOut && !versionMismatch) {
-                message += ", before it had said anything; "
-                        + (tls == null ? "does it want TLS?" : "does it trust this agent's certificate?")
-                        + " Its log says why";
+                message += ", before it sent any data; "
+                        + (tls == null ? "does it require TLS?" : "does it trust this agent's certificate?")
+                        + " Check its log";
             }
             onFailure(message, versionMismatch);
         }

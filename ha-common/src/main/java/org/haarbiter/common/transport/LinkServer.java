@@ -156,8 +156,8 @@ public final class LinkServer implements AutoCloseable {
         if (failure != null) {
             close();
             throw new IOException(
-                    "link: can't listen on " + bindAddress + ": " + Frames.describe(failure)
-                            + " (must be an address of this machine and a port nobody uses)",
+                    "link: cannot listen on " + bindAddress + ": " + Frames.describe(failure)
+                            + " (must be a local address and a free port)",
                     failure);
         }
         serverChannel = bindFuture.channel();
@@ -334,7 +334,8 @@ public final class LinkServer implements AutoCloseable {
         private void closeIfIdle(ChannelHandlerContext context) {
             if (!frameReceived) {
                 recordRejection(
-                        ConnectionLimits.Reason.PROTOCOL, "nothing heard for " + settings.idleMillis() + " ms; closed");
+                        ConnectionLimits.Reason.PROTOCOL,
+                        "nothing received for " + settings.idleMillis() + " ms; closed");
                 var unused = context.close();
             }
             frameReceived = false;
@@ -352,7 +353,7 @@ public final class LinkServer implements AutoCloseable {
                                     () -> recordRejection(
                                             ConnectionLimits.Reason.RATE,
                                             "more than " + settings.framesPerSecond()
-                                                    + " messages a second; it is read more slowly"));
+                                                    + " messages per second; throttling"));
         }
 
         @Override
@@ -434,7 +435,7 @@ public final class LinkServer implements AutoCloseable {
             } else if (root instanceof IOException) {
                 LOG.debug("link: {}: {}", agent, Frames.describe(error));
             } else {
-                LOG.error("link: {}: a defect; closed", agent, root);
+                LOG.error("link: {}: internal error; closed", agent, root);
             }
             var unused = context.close();
         }

@@ -280,15 +280,15 @@ public final class TlsAcceptor implements AutoCloseable {
         boolean isKnown = knownAddresses.contains(address);
         int addressLimit = isKnown ? Math.max(maxPerAddress, maxPendingKnown / 4) : maxPerAddress;
         if (pendingByAddress.getOrDefault(address, 0) >= addressLimit) {
-            return addressLimit + " connections of this address haven't proved yet who they are, the most there may be";
+            return "the limit of " + addressLimit + " unauthenticated connections per address is reached";
         }
         int totalLimit = isKnown ? maxPendingKnown : maxPendingUnknown;
         if ((isKnown ? pending.size() - pendingUnknown : pendingUnknown) >= totalLimit) {
-            return totalLimit + " connections haven't proved yet who they are, the most there may be";
+            return "the limit of " + totalLimit + " unauthenticated connections is reached";
         }
         return (isKnown ? knownLimiter : unknownLimiter).tryAcquire(address, now)
                 ? null
-                : "more than " + (isKnown ? KNOWN_PER_SECOND : UNKNOWN_PER_SECOND) + " new connections a second";
+                : "more than " + (isKnown ? KNOWN_PER_SECOND : UNKNOWN_PER_SECOND) + " new connections per second";
     }
 
     private synchronized void addPending(Channel channel, String address) {

@@ -86,10 +86,13 @@ public final class AdminException extends Exception {
         return leaderAdmin == null
                 ? new AdminException(
                         Kind.NO_LEADER,
-                        "there is no leader: fewer than half of the masters reach each other, or an election is under way"
-                                + " (look at the masters' processes and logs)")
+                        "there is no leader: a majority of the masters is unreachable, or an election is in progress"
+                                + " (check the masters' processes and logs)")
                 : new AdminException(
-                        Kind.NOT_LEADER, "this master doesn't lead; ask " + leaderAdmin, leaderAdmin, null);
+                        Kind.NOT_LEADER,
+                        "this master is not the leader; send the request to " + leaderAdmin,
+                        leaderAdmin,
+                        null);
     }
 
     /** The kind. */

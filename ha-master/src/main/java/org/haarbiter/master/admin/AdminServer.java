@@ -106,29 +106,30 @@ public final class AdminServer implements AutoCloseable {
     private static final String JSON = "application/json; charset=utf-8";
 
     private static final Map<String, String> PATHS = new TreeMap<>(Map.ofEntries(
-            Map.entry("GET /v1/status", "the fleet at a glance"),
-            Map.entry("GET /v1/groups/NAME", "everything of a group"),
-            Map.entry("GET /v1/groups/NAME/why", "what every rule says of a group now"),
-            Map.entry("GET /v1/groups/NAME/plan?kind=failover&to=MEMBER", "what a switch of a group would do now"),
+            Map.entry("GET /v1/status", "fleet status"),
+            Map.entry("GET /v1/groups/NAME", "details of a group"),
+            Map.entry("GET /v1/groups/NAME/why", "the current result of every rule for a group"),
+            Map.entry("GET /v1/groups/NAME/plan?kind=failover&to=MEMBER", "dry run of a switchover or failover"),
             Map.entry(
-                    "GET /v1/dns?group=NAME&read=now", "the DNS names of all groups or one, as last read or read now"),
-            Map.entry("GET /v1/sites/NAME", "a data centre, and which groups would leave it or come back"),
-            Map.entry("GET /v1/endpoints", "all groups of endpoints"),
-            Map.entry("GET /v1/endpoints/NAME", "one of them, with what each master finds"),
+                    "GET /v1/dns?group=NAME&read=now",
+                    "DNS records of one or all groups, as last verified or verified now"),
+            Map.entry("GET /v1/sites/NAME", "a site, and the groups that an evacuation or failback would move"),
+            Map.entry("GET /v1/endpoints", "all endpoint groups"),
+            Map.entry("GET /v1/endpoints/NAME", "an endpoint group, with each master's check results"),
             Map.entry(
                     "GET /v1/log?group=NAME&epoch=E&limit=N&since=MILLIS&until=MILLIS&kind=KIND&actor=NAME&member=NAME",
-                    "the switch log"),
-            Map.entry("GET /v1/report?since=MILLIS&group=NAME&site=NAME", "how available groups were"),
+                    "the audit log"),
+            Map.entry("GET /v1/report?since=MILLIS&group=NAME&site=NAME", "availability report"),
             Map.entry("GET /v1/masters", "the masters"),
             Map.entry("GET /v1/masters/NAME", "the masters, as that master sees them"),
-            Map.entry("GET /v1/clusters/NAME", "the status of another cluster of console.clusters"),
+            Map.entry("GET /v1/clusters/NAME", "the status of another arbiter cluster in console.clusters"),
             Map.entry("GET /v1/backup", "a backup of the masters' state; needs the role admin"),
-            Map.entry("GET /v1/me", "who asks, and the role"),
-            Map.entry("POST /v1/plans", "the answer that an act would get now; nothing is done"),
+            Map.entry("GET /v1/me", "the caller's name and role"),
+            Map.entry("POST /v1/plans", "validates a command without executing it"),
             Map.entry("GET /console/", "the console, for browsers"),
-            Map.entry("POST /v1/commands", "a manual act; needs the header " + COMMAND_HEADER + ": 1"),
+            Map.entry("POST /v1/commands", "executes a command; needs the header " + COMMAND_HEADER + ": 1"),
             Map.entry("GET /metrics", "Prometheus metrics"),
-            Map.entry("GET /health", "200 while this master's decision thread answers"),
+            Map.entry("GET /health", "200 while this master's decision thread is responsive"),
             Map.entry("GET /leader", "200 on the leader, 503 elsewhere")));
 
     /** The required role, by action name. */
@@ -255,8 +256,8 @@ public final class AdminServer implements AutoCloseable {
         if (!rateLimiter.tryAcquire(leaderProxy.rateLimitKey(clientHost(request), request), Ticker.SYSTEM.nanos())) {
             throw new AdminException(
                     Kind.TOO_MANY_REQUESTS,
-                    "more than " + REQUESTS_PER_SECOND + " requests a second from " + clientHost(request)
-                            + " (must be fewer; ask more slowly)");
+                    "more than " + REQUESTS_PER_SECOND + " requests per second from " + clientHost(request)
+                            + " (reduce the request rate)");
         }
         String method = request.method();
         if (consoleSettings.enabled() && ConsoleFiles.handles(path, request)) {
@@ -307,7 +308,7 @@ public final class AdminServer implements AutoCloseable {
                     404,
                     new ErrorView(
                             Kind.NOT_FOUND.label(),
-                            "no path " + path + " (there are " + String.join(", ", PATHS.keySet()) + ")",
+                            "unknown path " + path + " (known: " + String.join(", ", PATHS.keySet()) + ")",
                             null));
         }
         if (!method.equals("GET") && !method.equals("HEAD")) {
@@ -350,7 +351,7 @@ public final class AdminServer implements AutoCloseable {
             long epoch = parseNumber(query, "epoch", 0, 0, Long.MAX_VALUE);
             String group = query.get("group");
             if (epoch > 0 && group == null) {
-                throw new AdminException(Kind.BAD_REQUEST, "epoch needs a group: every group counts its own");
+                throw new AdminException(Kind.BAD_REQUEST, "epoch requires a group, because epochs are per group");
             }
             int limit = (int) parseNumber(query, "limit", 20, 1, 1_000);
             long since = parseNumber(query, "since", 0, 0, Long.MAX_VALUE);
@@ -367,7 +368,7 @@ public final class AdminServer implements AutoCloseable {
                     query.get("member"));
             if (!logQuerySlots.tryAcquire(LOG_QUERY_WAIT_MILLIS, TimeUnit.MILLISECONDS)) {
                 throw new AdminException(
-                        Kind.OVERLOADED, MAX_LOG_QUERIES + " others ask for the switch log at this moment; ask again");
+                        Kind.OVERLOADED, MAX_LOG_QUERIES + " audit log queries are already running; retry later");
             }
             try {
                 return json(200, await(backend.auditLog(logQuery, local)));
@@ -401,7 +402,7 @@ public final class AdminServer implements AutoCloseable {
         }
         checkParameters(query, List.of("local"));
         if (segments.get(1).equals("backup")) {
-            LOG.info("a backup is requested from {}", request.remoteAddress());
+            LOG.info("backup requested from {}", request.remoteAddress());
             return json(200, await(backend.backup(local)));
         }
         if (segments.get(1).equals("endpoints")) {
@@ -524,7 +525,7 @@ public final class AdminServer implements AutoCloseable {
             Authorizer.requireRole(authenticate(request), AccessRole.VIEWER, STATUS_PATH);
             var unused = backend.status(false).thenAccept(this::statusResponse);
         } catch (AdminException e) {
-            LOG.debug("no picture is begun for somebody who has yet to log in: {}", e.getMessage());
+            LOG.debug("status not prefetched for an unauthenticated client: {}", e.getMessage());
         }
     }
 
@@ -553,11 +554,11 @@ public final class AdminServer implements AutoCloseable {
         MasterView other = localView.masters().stream()
                 .filter(master -> master.name().equals(name) && !master.admin().isEmpty())
                 .findFirst()
-                .orElseThrow(() -> AdminException.notFound("no master '" + name + "' (the settings of "
-                        + localView.respondingMaster() + " must name it, and it must vote)"));
+                .orElseThrow(() -> AdminException.notFound("no master '" + name
+                        + "' (it must be a voter listed in the settings of " + localView.respondingMaster() + ")"));
         if (!request.headers().contains(LeaderProxy.RELAY_HEADER)) {
-            throw AdminException.notFound(
-                    "this is master " + localView.respondingMaster() + " (ask " + name + " at " + other.admin() + ")");
+            throw AdminException.notFound("this is master " + localView.respondingMaster() + " (query " + name + " at "
+                    + other.admin() + ")");
         }
         return leaderProxy.forward("master " + name, HostPort.parse(other.admin()), request, authenticate(request));
     }
@@ -576,7 +577,7 @@ public final class AdminServer implements AutoCloseable {
                     (tls == null ? "http://" : "https://") + request.headers().get(HttpHeaderNames.HOST))) {
                 throw new AdminException(
                         Kind.BAD_REQUEST,
-                        "a command that comes from another web page isn't taken, only from the console");
+                        "cross-origin commands are rejected; a browser may send commands only from the console");
             }
             // Protects against DNS rebinding.
             checkHost(request);
@@ -584,14 +585,13 @@ public final class AdminServer implements AutoCloseable {
         Authorizer.Caller caller = authenticate(request);
         if (request.body().size() > MAX_BODY_BYTES) {
             throw new AdminException(
-                    Kind.BAD_REQUEST,
-                    "request: more than " + MAX_BODY_BYTES + " bytes (must be a command of at most that)");
+                    Kind.BAD_REQUEST, "request: more than " + MAX_BODY_BYTES + " bytes (the size limit for a command)");
         }
         AdminCommand command = parseCommand(request.body().toByteArray(), caller);
         if (dryRun) {
             return json(200, await(backend.validate(command)));
         }
-        LOG.info("{}: asked from {}", AdminCommandBinder.write(command), request.remoteAddress());
+        LOG.info("{}: requested from {}", AdminCommandBinder.write(command), request.remoteAddress());
         CommandResult result = await(backend.execute(command));
         return json(result.accepted() ? 200 : 409, result);
     }
@@ -628,7 +628,7 @@ public final class AdminServer implements AutoCloseable {
         }
         return claimedName.isEmpty() || claimedName.equals(caller.name())
                 ? caller.name()
-                : caller.name() + " (says "
+                : caller.name() + " (claims "
                         + (claimedName.length() > MAX_CLAIMED_NAME_LENGTH
                                 ? claimedName.substring(0, MAX_CLAIMED_NAME_LENGTH)
                                 : claimedName)
@@ -666,8 +666,8 @@ public final class AdminServer implements AutoCloseable {
         } catch (TimeoutException e) {
             throw new AdminException(
                     Kind.TIMEOUT,
-                    "no answer within " + timeoutMillis
-                            + " ms: the master is overloaded or the quorum is lost; a command may yet be carried out"
+                    "no response within " + timeoutMillis
+                            + " ms: the master is overloaded or the quorum is lost; a command may still be executed"
                             + " (see hactl log)",
                     e);
         } catch (ExecutionException e) {
@@ -679,7 +679,7 @@ public final class AdminServer implements AutoCloseable {
                 throw adminException;
             }
             LOG.error("the admin API's backend failed", cause);
-            throw new AdminException(Kind.INTERNAL_ERROR, "a fault in the master, see its log: " + cause, e);
+            throw new AdminException(Kind.INTERNAL_ERROR, "internal error, see the master's log: " + cause, e);
         }
     }
 
@@ -765,7 +765,7 @@ public final class AdminServer implements AutoCloseable {
         try {
             return new Reply(status, JSON, json.writeValueAsString(value));
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException("can't be written as JSON: " + value, e);
+            throw new IllegalStateException("cannot serialize as JSON: " + value, e);
         }
     }
 

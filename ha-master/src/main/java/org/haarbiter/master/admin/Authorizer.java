@@ -142,23 +142,23 @@ public final class Authorizer {
                 throw new AdminException(
                         Kind.UNAUTHENTICATED,
                         tokens == null
-                                ? "a token was sent, and these masters know no tokens (access: tokens-file in their settings)"
-                                : "the token isn't known here (access: tokens-file in the masters' settings has its hash)");
+                                ? "a token was sent, but the masters have no tokens configured (set access: tokens-file in their settings)"
+                                : "unknown token (its hash must be in the masters' access: tokens-file)");
             }
             return owner;
         }
         if (names.names().isEmpty()) {
             throw new AdminException(
                     Kind.UNAUTHENTICATED,
-                    "who asks isn't known: neither a certificate nor a token was sent (hactl: --cert and --key, or"
-                            + " --token-file; a certificate of another authority isn't sent)");
+                    "authentication required: neither a certificate nor a token was sent (hactl: --cert and --key, or"
+                            + " --token-file; a certificate from another CA is not sent)");
         }
         String nodeIdentity = rules == null ? null : rules.processKind(names);
         if (nodeIdentity != null) {
             throw new AdminException(
                     Kind.FORBIDDEN,
-                    "the certificate is that of " + nodeIdentity + ", " + names
-                            + " (must be a person's or a program's)");
+                    "the certificate belongs to " + nodeIdentity + ", " + names
+                            + " (must be a user or client certificate)");
         }
         for (String name : names.names()) {
             AccessRole role = certificateRoles.get(name);
@@ -178,8 +178,8 @@ public final class Authorizer {
         }
         throw new AdminException(
                 Kind.FORBIDDEN,
-                "the certificate of " + names + " has no role here (access: certificates in the masters' settings gives"
-                        + " one to a name or to OU=UNIT)");
+                "the certificate of " + names
+                        + " has no role (assign one to a name or to OU=UNIT under access: certificates in the masters' settings)");
     }
 
     private static String firstName(CertificateNames names) throws AdminException {
@@ -187,7 +187,7 @@ public final class Authorizer {
         if (!NAME.matcher(name).matches()) {
             throw new AdminException(
                     Kind.FORBIDDEN,
-                    "the certificate's name '" + name + "' can't stand in the switch log (must match " + NAME + ")");
+                    "the certificate's name '" + name + "' is not valid in the audit log (must match " + NAME + ")");
         }
         return name;
     }

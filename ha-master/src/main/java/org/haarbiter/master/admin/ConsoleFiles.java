@@ -94,7 +94,7 @@ final class ConsoleFiles {
     private static byte[] read(String resource) {
         try (InputStream in = ConsoleFiles.class.getResourceAsStream(resource)) {
             if (in == null) {
-                throw new IllegalStateException("the program lacks its file " + resource);
+                throw new IllegalStateException("missing resource " + resource);
             }
             return in.readAllBytes();
         } catch (IOException e) {

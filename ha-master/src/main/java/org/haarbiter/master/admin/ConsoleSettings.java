@@ -42,7 +42,7 @@ public record ConsoleSettings(
                 LINK.matcher(link).matches(),
                 "links",
                 "'" + link + "' for " + title,
-                "must begin with http:// or https://, and may have {group}, {member} and {site} in it"));
+                "must begin with http:// or https://, and may contain {group}, {member} and {site}"));
         TreeMap<String, List<HostPort>> clusters = new TreeMap<>();
         section.sectionMap("clusters")
                 .forEach((name, cluster) -> clusters.put(name, cluster.hostPorts("masters", 1, 15)));

@@ -105,7 +105,7 @@ final class EndpointViewBuilder {
             }
             String cause = endpoint.state().override() == null
                     ? "there are fewer than " + Math.max(1, group.minHealthy()) + " healthy endpoints."
-                    : "it is held in.";
+                    : "a manual override keeps it up.";
             return Problem.critical(
                     ProblemCode.ENDPOINT_UNHEALTHY,
                     message + " Clients are still sent to it, because " + cause,
@@ -142,7 +142,7 @@ final class EndpointViewBuilder {
                 problems.add(Problem.warning(
                         ProblemCode.ENDPOINT_CHECKS_DISAGREE,
                         Problem.withPeriod("The masters disagree about " + name + ": " + String.join(", ", healthy)
-                                + " can use it, and " + String.join("; ", unhealthy)),
+                                + " report it healthy, but not " + String.join("; ", unhealthy)),
                         "Check the network between the masters and the endpoint."));
             }
         }
@@ -152,7 +152,7 @@ final class EndpointViewBuilder {
                     ProblemCode.ENDPOINT_UNCHECKED,
                     "Too few of the " + masterCount
                             + " masters report check results, so endpoint health is not updated."
-                            + " No results come from " + String.join(", ", missingResults.keySet()) + ".",
+                            + " No results from " + String.join(", ", missingResults.keySet()) + ".",
                     "Check these masters with 'hactl master list'."));
         }
         return problems;

@@ -174,7 +174,7 @@ final class GroupProblemFinder {
         }
         if (!(group.phase() instanceof Phase.Steady)) {
             Explanation pending = observed.pendingRule();
-            String message = "The switch to epoch " + group.epoch() + " has been under way for "
+            String message = "The switch to epoch " + group.epoch() + " has been in progress for "
                     + Views.seconds(snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos())
                     + (pending == null || pending.reason().isEmpty() ? "" : ": " + pending.reason());
             Remedy remedy = pending == null ? Remedy.NONE : pending.remedy();

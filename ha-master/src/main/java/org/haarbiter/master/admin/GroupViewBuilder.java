@@ -250,12 +250,13 @@ final class GroupViewBuilder {
             messages.add(member + " has applied "
                     + (report.applied().isEmpty() ? "nothing of the stream" : report.applied())
                     + (remaining > 0
-                            ? ", and lacks " + remaining + " messages of what its consumer has seen in the stream"
+                            ? ", and is " + remaining
+                                    + " messages behind the end of the stream that its consumer has seen"
                             : "")
                     + (report.lagMillis() > 0 ? ", the oldest for " + report.lagMillis() + " ms" : "")
                     + (report.sourceLastSeenMillis() < 0
-                            ? "; its consumer hasn't asked for the stream's end yet"
-                            : "; its consumer asked for the stream's end "
+                            ? "; its consumer has not queried the end of the stream yet"
+                            : "; its consumer queried the end of the stream "
                                     + (report.sourceLastSeenMillis()
                                             + Views.millis(snapshot.nowNanos() - lastReport.arrivedNanos()))
                                     + " ms ago"));
@@ -313,16 +314,15 @@ final class GroupViewBuilder {
         Explanation decisive = observed.decisiveRule();
         if (decisive != null) {
             return decisive.outcome().equals("fires")
-                    ? "rule " + decisive.rule().name() + " acts now: " + decisive.message()
-                    : "rule " + decisive.rule().name() + " holds everything after it back: " + decisive.message();
+                    ? "rule " + decisive.rule().name() + " fires: " + decisive.message()
+                    : "rule " + decisive.rule().name() + " blocks all later rules: " + decisive.message();
         }
         if (group == null) {
-            return "the group isn't adopted";
+            return "the group is not adopted";
         }
         return state == GroupState.OK
-                ? "all is well: " + group.primary() + " takes writes under epoch " + group.epoch()
-                        + ", and no rule has anything to do"
-                : "no rule has anything to do; what is wrong needs a person, or time";
+                ? "healthy: " + group.primary() + " is writable at epoch " + group.epoch() + ", and no rule fires"
+                : "no rule fires; the remaining problems need an operator or more time";
     }
 
     private String phaseDetail() {

@@ -38,7 +38,7 @@ final class GuaranteeDescriber {
     List<String> describe() {
         List<String> messages = new ArrayList<>();
         if (group == null) {
-            messages.add("none: the arbiter does nothing about a group that isn't adopted");
+            messages.add("none: the arbiter does not manage a group that is not adopted");
             return messages;
         }
         int replicas = group.replicas().size();
@@ -46,26 +46,24 @@ final class GuaranteeDescriber {
         if (group.durability() == Durability.LOSSLESS && group.requiredAcks() > 0) {
             messages.add("lossless: every commit of " + primary + " waits for " + group.requiredAcks() + " of "
                     + replicas
-                    + " followers; after a failure " + group.requiredSeals()
-                    + " of them must be reached for the proof that nothing is"
-                    + " lost");
+                    + " replicas; after a failure " + group.requiredSeals()
+                    + " of them must be reachable to prove that no data is lost");
         } else if (group.durability() == Durability.LOSSLESS
                 && group.positionKind().streamed()) {
-            messages.add(
-                    "lossless: nobody is promoted who hasn't applied the stream to the end that it had once " + primary
-                            + " took no writes any more; what is acknowledged and not in the stream isn't covered"
-                            + describeStreamLag());
+            messages.add("lossless: a member is promoted only after applying the stream up to its end at the time when "
+                    + primary
+                    + " stopped accepting writes; acknowledged writes that are not in the stream are not covered"
+                    + describeStreamLag());
         } else if (group.durability() == Durability.LOSSLESS) {
-            messages.add("not lossless yet: commits of " + primary
-                    + " aren't known to wait for acknowledgements; until then a person must decide on every failover");
+            messages.add(
+                    "not lossless yet: commits of " + primary
+                            + " are not known to wait for acknowledgements; until they do, every failover needs an operator's decision");
         } else if (group.durability() == Durability.BOUNDED) {
             messages.add(group.policy().describe(group.positionKind())
-                    + ": nobody is promoted by itself who may lack more than that of what " + primary
-                    + " wrote up to the moment at which it stopped, or may have" + describeLaggingReplicas());
+                    + ": a replica is promoted automatically only if it is within these limits of what " + primary
+                    + " wrote, or may have written, before it stopped" + describeLaggingReplicas());
         } else {
-            messages.add(
-                    "available: after a failover the newest writes may be missing; the switch log says how many are"
-                            + " known to be");
+            messages.add("available: a failover may lose the most recent writes; the audit log records the known loss");
         }
         if (group.positionKind().supportsMinReplicas()) {
             messages.add(describeAsyncWrites(group));
@@ -73,10 +71,10 @@ final class GuaranteeDescriber {
         String missing = readiness == null ? "" : readiness.firstBlocker();
         messages.add(
                 readiness != null && missing == null && observed.pause() == null
-                        ? "a failure of " + primary + " is followed by an automatic switch to one of "
-                                + String.join(", ", readiness.candidates()) + "; " + readiness.spareReplicas()
-                                + " replica(s) may be lost before that no longer holds"
-                        : "a failure of " + primary + " is NOT followed by an automatic switch now"
+                        ? "a failure of " + primary + " triggers an automatic failover to one of "
+                                + String.join(", ", readiness.candidates()) + "; this tolerates the loss of "
+                                + readiness.spareReplicas() + " replica(s)"
+                        : "a failure of " + primary + " would NOT trigger an automatic failover now"
                                 + (missing == null ? "" : ": " + missing));
         ReceivedReport lastReport = reports.get(primary);
         if (lastReport != null
@@ -85,26 +83,25 @@ final class GuaranteeDescriber {
             int spare = lastReport.report().syncReplicas() - lastReport.report().requiredAcks();
             messages.add(
                     spare >= 0
-                            ? lastReport.report().syncReplicas() + " replica(s) acknowledge and "
-                                    + lastReport.report().requiredAcks() + " must: " + spare
-                                    + " may be lost before writes wait"
-                            : "writes wait: " + lastReport.report().requiredAcks()
-                                    + " replica(s) must acknowledge, "
-                                    + Math.max(0, lastReport.report().syncReplicas()) + " do");
+                            ? lastReport.report().syncReplicas() + " sync replica(s) attached, "
+                                    + lastReport.report().requiredAcks() + " required: " + spare
+                                    + " may be lost before writes block"
+                            : "writes are blocked: " + lastReport.report().requiredAcks()
+                                    + " sync replica(s) required, "
+                                    + Math.max(0, lastReport.report().syncReplicas()) + " attached");
         }
         Long leaseMillis = observed.leaseRemainingMillis(primary);
         if (leaseMillis != null && leaseMillis > 0) {
-            messages.add("permission: " + primary + " may write for at most " + leaseMillis
-                    + " ms more unless it is renewed; a silent primary is replaced after that");
+            messages.add("lease: " + primary + " may write for at most " + leaseMillis
+                    + " ms more without a renewal; an unreachable primary is replaced after that");
         }
         messages.add("agent lost: " + agentLossProtection(group));
         messages.add(describeQuorumLoss(group));
         messages.add(
                 switch (dns.state()) {
-                    case "served" -> "DNS: every authoritative server shows epoch " + group.epoch();
-                    case "pending" ->
-                        "DNS: clients that use the names may still go to an older primary, which is fenced";
-                    default -> "DNS: the arbiter keeps no names for this group";
+                    case "served" -> "DNS: every authoritative server serves epoch " + group.epoch();
+                    case "pending" -> "DNS: clients may still resolve to a previous primary, which is fenced";
+                    default -> "DNS: the arbiter manages no records for this group";
                 });
         return messages;
     }
@@ -113,11 +110,11 @@ final class GuaranteeDescriber {
     private static String describeAsyncWrites(Group adoptedGroup) {
         String primary = adoptedGroup.primary();
         return (adoptedGroup.requiredAcks() > 0
-                        ? primary + " refuses writes while fewer than " + adoptedGroup.requiredAcks()
-                                + " replica(s) have been heard within its min-replicas-max-lag; "
-                        : primary + " takes writes also while no replica is attached; ")
-                + "what it acknowledges is its own until a replica has it: a client that can't lose it says WAIT 1 after the"
-                + " write, and takes a shorter answer for unknown";
+                        ? primary + " rejects writes while fewer than " + adoptedGroup.requiredAcks()
+                                + " replica(s) have responded within its min-replicas-max-lag; "
+                        : primary + " accepts writes even with no replica attached; ")
+                + "an acknowledged write can be lost until a replica has it: a client that cannot tolerate that must send WAIT 1 after the"
+                + " write, and treat a lower count as an unknown outcome";
     }
 
     /** Describes how far each reachable replica has applied the stream. */
@@ -131,9 +128,11 @@ final class GuaranteeDescriber {
             long remaining = lastReport.received().countAheadOf(lastReport.applied());
             long lastSeenMillis = lastReport.report().sourceLastSeenMillis();
             text.append("; ").append(replica.name()).append(" has ");
-            text.append(remaining == 0 ? "applied all that it knows of" : remaining + " messages to apply");
+            text.append(remaining == 0 ? "applied all known messages" : remaining + " messages to apply");
             text.append(
-                    lastSeenMillis < 0 ? ", and hasn't heard of the stream" : ", as of " + lastSeenMillis + " ms ago");
+                    lastSeenMillis < 0
+                            ? ", and has not reached the stream yet"
+                            : ", as of " + lastSeenMillis + " ms ago");
         }
         return text.toString();
     }
@@ -162,30 +161,28 @@ final class GuaranteeDescriber {
                 ? null
                 : lastReport.report().watchdog();
         String watchdogText = watchdog == null
-                ? "whether a service manager would fence " + primary + " isn't known now"
+                ? "it is currently unknown whether a service manager would fence " + primary
                 : describeWatchdog(watchdog);
         String weakerText = describeWeakerWatchdogs(adoptedGroup, watchdog);
         if (adoptedGroup.durability() == Durability.LOSSLESS && adoptedGroup.requiredAcks() > 0) {
             return "lossless: " + primary
-                    + " can't acknowledge a write any more once its replicas are sealed, and nobody is"
-                    + " promoted before; " + watchdogText + weakerText;
+                    + " cannot acknowledge writes once its replicas are sealed, and no replica is promoted before that; "
+                    + watchdogText + weakerText;
         }
         boolean fencedInTime = watchdog != null && watchdog.kind().compareTo(WatchdogStatus.Kind.IN_TIME) >= 0;
         if (adoptedGroup.positionKind().streamed()) {
             return (fencedInTime
-                            ? "guarded: "
-                            : "not guarded in time: without the agent beside its elected node " + primary
-                                    + " may go on taking writes; there is no automatic switch while agents of its other nodes are"
-                                    + " heard, and where none is two clusters may take writes; ")
+                            ? "fenced in time: "
+                            : "not fenced in time: without the agent of its elected node, " + primary
+                                    + " may keep accepting writes; there is no automatic failover while agents of its other nodes are reachable, and if none is, two clusters may accept writes; ")
                     + watchdogText
                     + weakerText;
         }
         return fencedInTime
-                ? "not lossless, and guarded: " + watchdogText + weakerText
-                : "not lossless, and not guarded in time: " + primary
-                        + " may go on taking writes without its agent; there is"
-                        + " no automatic switch while a replica hears it, and where none does two servers may take writes; "
-                        + watchdogText + " (docs/getting-started.md has the units)" + weakerText;
+                ? "not lossless, but fenced in time: " + watchdogText + weakerText
+                : "not lossless, and not fenced in time: " + primary
+                        + " may keep accepting writes without its agent; there is no automatic failover while a replica receives from it, and if none does, split brain is possible; "
+                        + watchdogText + " (see the systemd units in docs/getting-started.md)" + weakerText;
     }
 
     /** Lists the electable replicas whose watchdog is weaker than the given one; empty if there are none. */
@@ -201,42 +198,41 @@ final class GuaranteeDescriber {
                 weaker.add(replica.name());
             }
         }
-        return weaker.isEmpty() ? "" : "; less so of " + String.join(", ", weaker) + ", which may be promoted";
+        return weaker.isEmpty()
+                ? ""
+                : "; protection is weaker on " + String.join(", ", weaker) + ", which may be promoted";
     }
 
     static String describeWatchdog(WatchdogStatus watchdog) {
         String prefix = "the service manager fences it within " + watchdog.withinMillis()
-                + " ms of its agent's last sign of life, ";
+                + " ms of its agent's last watchdog ping, ";
         return switch (watchdog.kind()) {
             case NONE -> "no service manager fences it (WatchdogSec, ExecStopPost)";
-            case WATCHDOG ->
-                "the service manager ends an agent that stands still, but nothing fences the server (ExecStopPost)";
+            case WATCHDOG -> "the service manager kills a hung agent, but does not fence the server (ExecStopPost)";
             case STOP_HOOK ->
-                "the service manager fences it when its agent ends, but notices none that stands still (WatchdogSec)";
-            case LATE -> prefix + "which may be after its permission has ended (WatchdogSec)";
-            case IN_TIME -> prefix + "before its permission ends";
-            case ALWAYS -> prefix + "before its permission ends, even where it had no answer for a while before";
+                "the service manager fences it when its agent exits, but does not detect a hung agent (WatchdogSec)";
+            case LATE -> prefix + "which may be after its lease expires (WatchdogSec)";
+            case IN_TIME -> prefix + "before its lease expires";
+            case ALWAYS -> prefix + "before its lease expires, even if the latest heartbeats got no response";
         };
     }
 
     private String describeQuorumLoss(Group adoptedGroup) {
         String primary = adoptedGroup.primary();
         if (snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.FENCE) {
-            return "without masters: " + primary + " is fenced when its permission ends (on-quorum-loss: fence)";
+            return "without masters: " + primary + " is fenced when its lease expires (on-quorum-loss: fence)";
         }
         if (adoptedGroup.peers().isEmpty()) {
             return "without masters: " + primary
-                    + " would be fenced when its permission ends, since its agent isn't known to"
-                    + " have a list of electable replicas whose agents could let it go on";
+                    + " would be fenced when its lease expires, because its agent is not known to have a list of electable replicas that could grant a peer lease";
         }
         List<String> unreachable = adoptedGroup.peers().stream()
                 .filter(peer -> !observed.isFresh(peer))
                 .toList();
-        return "without masters: " + primary + " goes on while the agents of all of "
-                + String.join(", ", adoptedGroup.peers())
-                + " permit it"
+        return "without masters: " + primary + " stays writable while the agents of all of "
+                + String.join(", ", adoptedGroup.peers()) + " grant it a peer lease"
                 + (unreachable.isEmpty()
                         ? ""
-                        : "; nothing is heard of " + String.join(", ", unreachable) + " now, so it would be fenced");
+                        : "; no heartbeat from " + String.join(", ", unreachable) + " now, so it would be fenced");
     }
 }

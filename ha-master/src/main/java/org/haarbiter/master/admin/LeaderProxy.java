@@ -74,7 +74,7 @@ final class LeaderProxy {
         String[] tokens = header.split(" ", 2);
         AccessRole role = Authorizer.parseRole(tokens[0]);
         if (rejection != null || role == null) {
-            throw new AdminException(Kind.FORBIDDEN, CALLER_HEADER + ": only another master may ask for somebody");
+            throw new AdminException(Kind.FORBIDDEN, CALLER_HEADER + ": only another master may proxy a request");
         }
         return new Authorizer.Caller(tokens.length < 2 ? null : tokens[1], role);
     }
@@ -136,7 +136,7 @@ final class LeaderProxy {
             throws AdminException {
         if (!slots.tryAcquire()) {
             throw new AdminException(
-                    Kind.OVERLOADED, "this master already asks others " + MAX_CONCURRENT + " questions; ask again");
+                    Kind.OVERLOADED, "this master is already proxying " + MAX_CONCURRENT + " requests; retry later");
         }
         try {
             return send(targetLabel, master, request, caller);
@@ -180,7 +180,7 @@ final class LeaderProxy {
                         .verify(CertificateNames.of(https.getSSLSession().orElseThrow()));
                 if (rejection != null) {
                     throw new AdminException(
-                            Kind.NO_LEADER, targetLabel + ", " + master + ", isn't asked: " + rejection);
+                            Kind.NO_LEADER, targetLabel + ", " + master + ", is not trusted: " + rejection);
                 }
             }
             if (isPost) {
@@ -196,8 +196,8 @@ final class LeaderProxy {
         } catch (IOException e) {
             throw new AdminException(
                     isCommand ? Kind.TIMEOUT : Kind.NO_LEADER,
-                    targetLabel + ", " + master + ", doesn't answer this master: " + e.getMessage()
-                            + (isCommand ? "; the command may have been carried out (see hactl log)" : ""),
+                    targetLabel + ", " + master + ", does not respond to this master: " + e.getMessage()
+                            + (isCommand ? "; the command may have been executed (see hactl log)" : ""),
                     e);
         } finally {
             if (connection != null) {

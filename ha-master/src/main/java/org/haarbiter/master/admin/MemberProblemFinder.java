@@ -196,7 +196,7 @@ final class MemberProblemFinder {
 
     private Problem addressChangedProblem(Member recorded, ReceivedReport lastReport, String role) {
         Severity severity = Severity.WARNING;
-        String impact = "The member gets no readers and cannot be promoted.";
+        String impact = "The member serves no reads and cannot be promoted.";
         if (!lastReport.hasMovedFrom(recorded)) {
             impact = "No node of the cluster has the recorded address, which hooks and other clusters' agents use.";
         } else if (role.equals("primary")) {
@@ -230,7 +230,7 @@ final class MemberProblemFinder {
         if (report.writable() && !role.equals("primary")) {
             found.add(Problem.critical(
                     ProblemCode.SPLIT_BRAIN,
-                    "The server is writable but is not the primary. Its agent has been told to fence it.",
+                    "The server is writable but is not the primary. Its agent has been instructed to fence it.",
                     "Check the agent's log."));
         }
         OperatorOverrides.Fenced command =
@@ -284,7 +284,7 @@ final class MemberProblemFinder {
             found.add(Problem.warning(
                     ProblemCode.WRONG_REPLICATION_SOURCE,
                     "The replication source is " + source + " instead of " + primary + " (" + address
-                            + "). The agent has been told to change it.",
+                            + "). The agent has been instructed to change it.",
                     "If this persists, check the agent's log."));
         } else if (!report.receiving() && isMissingPurged(lastReport)) {
             found.add(purgedProblem(primary, report.member()));

@@ -33,8 +33,8 @@ final class PlanViewBuilder {
         if (group == null || plan == null) {
             throw new AdminException(
                     AdminException.Kind.NOT_FOUND,
-                    "group '" + query.group() + "' isn't adopted, so nothing can be planned (hactl why " + query.group()
-                            + ")");
+                    "group '" + query.group() + "' is not adopted, so no switch can be planned (hactl why "
+                            + query.group() + ")");
         }
         String target = query.target();
         if (target != null && !group.members().containsKey(target)) {
@@ -73,28 +73,29 @@ final class PlanViewBuilder {
                 new PlanView.Outage(
                         median,
                         durations.isEmpty()
-                                ? "not known: the log has no " + kind + " of this group that was completed"
+                                ? "unknown: the audit log has no completed " + kind + " of this group"
                                 : median + " ms without writes, the median of " + durations.size() + " (the longest: "
                                         + durations.get(durations.size() - 1) + " ms)"),
                 timestampMillis);
     }
 
     private static String describeDataLoss(Group group, SwitchPlan plan) {
-        String target = plan.target() == null ? "whoever takes over" : plan.target();
+        String target = plan.target() == null ? "the new primary" : plan.target();
         if (plan.switchover()) {
-            return "nothing: " + target + " opens once it holds everything that " + group.primary() + " has";
+            return "nothing: " + target + " becomes writable only after it has applied everything from "
+                    + group.primary();
         }
         if (group.durability() == Durability.LOSSLESS) {
-            return "nothing that was acknowledged: nobody is chosen without the proof of it";
+            return "nothing that was acknowledged: no candidate is selected without a lossless proof";
         }
         long missing = plan.candidates().stream()
                 .filter(candidate -> candidate.member().name().equals(plan.target()))
                 .mapToLong(SwitchPlan.Candidate::missing)
                 .findFirst()
                 .orElse(-1);
-        return "what " + target + " hasn't received when " + group.primary() + " stops: "
+        return "what " + target + " has not received when " + group.primary() + " stops: "
                 + (missing < 0
-                        ? "how much isn't known"
+                        ? "amount unknown"
                         : missing + " " + group.positionKind().unit() + " now")
                 + " (the group is " + group.policy().describe(group.positionKind()) + ")";
     }

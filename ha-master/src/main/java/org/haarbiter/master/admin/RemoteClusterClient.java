@@ -34,7 +34,8 @@ final class RemoteClusterClient {
         /** The master that last responded comes first. Guarded by {@code fetchLock}. */
         final List<HostPort> masters;
 
-        volatile FetchResult last = new FetchResult(Ticker.SYSTEM.nanos() - CACHE_TTL_NANOS, null, "it is being asked");
+        volatile FetchResult last =
+                new FetchResult(Ticker.SYSTEM.nanos() - CACHE_TTL_NANOS, null, "the first request is in progress");
 
         Cluster(List<HostPort> masters) {
             this.masters = new ArrayList<>(masters);
@@ -83,12 +84,10 @@ final class RemoteClusterClient {
                 }
                 problems.add(master
                         + (status == 401 || status == 403
-                                ? " doesn't let this master view (give its certificate the role viewer there)"
-                                : status == Kind.NO_LEADER.status()
-                                        ? " knows no leader"
-                                        : " answers with status " + status));
+                                ? " denies this master access (give this master's certificate the viewer role there)"
+                                : status == Kind.NO_LEADER.status() ? " has no leader" : " returned status " + status));
             } catch (IOException e) {
-                problems.add(master + " doesn't answer: " + e.getMessage());
+                problems.add(master + " does not respond: " + e.getMessage());
             } finally {
                 if (connection != null) {
                     connection.disconnect();

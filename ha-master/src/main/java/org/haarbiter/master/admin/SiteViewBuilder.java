@@ -139,7 +139,7 @@ public final class SiteViewBuilder {
         String actorText = Problem.withPeriod(" by " + evacuation.actor() + ": " + evacuation.reason()) + " ";
         boolean stopped = evacuation.stage() == Evacuation.Stage.STOPPED
                 || evacuation.stage() == Evacuation.Stage.FAILBACK_STOPPED;
-        String suffix = stopped ? ", and no further one is moved." : ".";
+        String suffix = stopped ? ", and no more groups are being moved." : ".";
         return switch (evacuation.stage()) {
             case EVACUATING, STOPPED ->
                 Remedy.run("To bring the groups back", "return " + name)

@@ -120,7 +120,7 @@ public final class TokenFile {
                         + ": must be NAME ROLE SHA256, with a role of viewer, operator or admin, and the hash of the token in 64"
                         + " hexadecimal digits");
             } else if (!hashes.add(fields[2].toLowerCase(Locale.ROOT))) {
-                errors.add(file + ":" + lineNumber + ": the same token stands there twice (each must have one owner)");
+                errors.add(file + ":" + lineNumber + ": duplicate token (each must have one owner)");
             } else {
                 tokens.add(new Token(new Authorizer.Caller(fields[0], role), fields[2]));
             }

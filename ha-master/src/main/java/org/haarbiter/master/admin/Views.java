@@ -194,7 +194,7 @@ public final class Views {
         TreeSet<String> sites = new TreeSet<>();
         state.groups().values().forEach(each -> each.members().values().forEach(member -> sites.add(member.site())));
         if (site != null && !sites.contains(site)) {
-            throw AdminException.notFound("no site '" + site + "' (there are " + String.join(", ", sites) + ")");
+            throw AdminException.notFound("no site '" + site + "' (known: " + String.join(", ", sites) + ")");
         }
         return AvailabilityReport.of(history, state, masterInfo, group, site, fromMillis, timestampMillis);
     }
@@ -278,7 +278,7 @@ public final class Views {
         EndpointGroup group = arbiter.state().endpoints().get(name);
         if (group == null) {
             String known = String.join(", ", arbiter.state().endpoints().keySet());
-            throw AdminException.notFound("no group of endpoints '" + name + "' ("
+            throw AdminException.notFound("no endpoint group '" + name + "' ("
                     + (known.isEmpty() ? "there is none" : "known: " + known) + ")");
         }
         return new EndpointViewBuilder(arbiter, group, masterInfo.zone().sitesByRegion(), nowNanos).build();

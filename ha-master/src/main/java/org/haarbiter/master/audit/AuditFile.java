@@ -167,10 +167,7 @@ public final class AuditFile implements AutoCloseable {
                     try {
                         return codec.line(lines[i]).index();
                     } catch (IOException e) {
-                        LOG.warn(
-                                "switch log {}: a line at the end can't be read and is left as it is: {}",
-                                file,
-                                e.getMessage());
+                        LOG.warn("audit log {}: ignoring an unreadable line at the end: {}", file, e.getMessage());
                     }
                 }
             }

@@ -106,7 +106,7 @@ public final class AuditHistory {
                         }
                     }
                 } catch (NoSuchFileException e) {
-                    LOG.debug("{} was rotated while it was to be read", segment);
+                    LOG.debug("{} was rotated before it could be read", segment);
                 }
             }
         }
@@ -164,7 +164,7 @@ public final class AuditHistory {
         try {
             return codec.line(line);
         } catch (IOException e) {
-            LOG.debug("{}: a line that can't be read is passed over: {}", segment, e.getMessage());
+            LOG.debug("{}: skipping an unreadable line: {}", segment, e.getMessage());
             return null;
         }
     }

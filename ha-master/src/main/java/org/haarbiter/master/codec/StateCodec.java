@@ -59,7 +59,7 @@ public final class StateCodec {
         }
         LogEntry.Kind kind = type.getAnnotation(LogEntry.Kind.class);
         if (kind == null) {
-            throw new IllegalStateException(type + " has no name in the log (must have an @Entry.Kind)");
+            throw new IllegalStateException(type + " has no name in the log (must have a @LogEntry.Kind)");
         }
         mapper.registerSubtypes(new NamedType(type, kind.value()));
     }
@@ -110,7 +110,7 @@ public final class StateCodec {
         try {
             return writer.writeValueAsBytes(value);
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException("can't be written as JSON: " + value, e);
+            throw new IllegalStateException("cannot serialize as JSON: " + value, e);
         }
     }
 }

@@ -388,7 +388,7 @@ public final class Arbiter {
     public CommandOutcome submitCommand(AdminCommand command, long nowNanos, long timestampMillis) {
         String group = CommandTable.databaseGroup(command);
         if (hasPendingDecision(group) && CommandValidator.precheck(state, groups(), command, group) == null) {
-            return CommandOutcome.rejected("a decision on group '" + group + "' is being committed; ask again");
+            return CommandOutcome.rejected("a decision on group '" + group + "' is being committed; retry the command");
         }
         CommandOutcome outcome = validate(command, nowNanos, timestampMillis);
         if (outcome.entry() != null && !group.isEmpty()) {

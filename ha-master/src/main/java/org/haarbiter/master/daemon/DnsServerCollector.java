@@ -20,16 +20,16 @@ final class DnsServerCollector extends Collector {
     @Override
     public List<MetricFamilySamples> collect() {
         DnsServerMetrics.Snapshot counts = server.metrics();
-        CounterMetricFamily queries =
-                new CounterMetricFamily("ha_dns_queries", "queries that came by udp or tcp", List.of("transport"));
+        CounterMetricFamily queries = new CounterMetricFamily(
+                "ha_dns_queries", "queries received, by transport (udp or tcp)", List.of("transport"));
         queries.addMetric(List.of("udp"), (double) counts.udpQueries());
         queries.addMetric(List.of("tcp"), (double) counts.tcpQueries());
         CounterMetricFamily responses =
-                new CounterMetricFamily("ha_dns_responses", "responses by their code", List.of("rcode"));
+                new CounterMetricFamily("ha_dns_responses", "responses, by response code", List.of("rcode"));
         counts.responsesByRcode().forEach((rcode, count) -> responses.addMetric(List.of(rcode), (double) count));
         CounterMetricFamily unanswered = new CounterMetricFamily(
                 "ha_dns_unanswered",
-                "queries without an answer, or with an empty one: no-query, malformed, rate-limit, rate-limit-slipped, overload, send-failure, connections",
+                "queries with no response or an empty one: no-query, malformed, rate-limit, rate-limit-slipped, overload, send-failure, connections",
                 List.of("reason"));
         unanswered.addMetric(List.of("no-query"), (double) counts.unanswerable());
         unanswered.addMetric(List.of("malformed"), (double) counts.malformed());
@@ -41,7 +41,7 @@ final class DnsServerCollector extends Collector {
         unanswered.addMetric(List.of("connections"), (double) counts.dropped().tcpRejected());
         CounterMetricFamily transfers = new CounterMetricFamily(
                 "ha_dns_transfers",
-                "transfers of the zone: full, incremental, failed, denied, bad-signature",
+                "zone transfers: full, incremental, failed, denied, bad-signature",
                 List.of("kind"));
         transfers.addMetric(List.of("full"), (double) counts.transfers().full());
         transfers.addMetric(List.of("incremental"), (double) counts.transfers().incremental());
@@ -50,12 +50,12 @@ final class DnsServerCollector extends Collector {
         transfers.addMetric(List.of("bad-signature"), (double) counts.badSignatures());
         GaugeMetricFamily serial = new GaugeMetricFamily(
                 "ha_dns_serial",
-                "the serial number at which it answers, the index of the log's entry by which the zone changed last",
+                "the served zone serial, which is the index of the last log entry that changed the zone",
                 List.of("zone"));
         server.serials().forEach((zone, number) -> serial.addMetric(List.of(zone), (double) number));
         GaugeMetricFamily secondaryBehind = new GaugeMetricFamily(
                 "ha_dns_secondary_behind",
-                "1 where a secondary hasn't acknowledged the newest change, otherwise 0",
+                "1 if a secondary has not acknowledged the latest change, otherwise 0",
                 List.of("zone", "secondary"));
         for (SecondaryState secondary : server.secondaries()) {
             secondaryBehind.addMetric(

@@ -162,7 +162,8 @@ final class FleetStatusCache<T> {
         if (view != null) {
             task.future.complete(view);
         } else {
-            task.future.completeExceptionally(failure == null ? new IllegalStateException("no picture") : failure);
+            task.future.completeExceptionally(
+                    failure == null ? new IllegalStateException("no view was built") : failure);
         }
     }
 }

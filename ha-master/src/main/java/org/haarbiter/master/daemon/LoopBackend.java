@@ -384,7 +384,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         } catch (IOException e) {
             throw new CompletionException(new AdminException(
                     AdminException.Kind.INTERNAL_ERROR,
-                    "this master's switch log can't be read: " + e.getMessage() + " (mend its permissions)",
+                    "cannot read this master's audit log: " + e.getMessage() + " (fix its permissions)",
                     e));
         } catch (Exception e) {
             throw new CompletionException(e);
@@ -445,7 +445,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             future.completeExceptionally(
                     new AdminException(AdminException.Kind.OVERLOADED, String.valueOf(cause.getMessage())));
         } else {
-            future.completeExceptionally(cause == null ? new IllegalStateException("no answer") : cause);
+            future.completeExceptionally(cause == null ? new IllegalStateException("no result") : cause);
         }
     }
 
@@ -477,7 +477,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                     isLeader || reachable
                             ? ""
                             : "no connection from " + settings.name()
-                                    + " (start it, or look at its log and at the network)"));
+                                    + " (start it, or check its log and the network)"));
         }
         return new MasterInfo(
                 settings.clusterId(),
@@ -515,7 +515,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             return CompletableFuture.failedFuture(new AdminException(
                     AdminException.Kind.BAD_REQUEST,
                     AdminCommandBinder.action(command)
-                            + " has no plan (must be an act on groups, sites, names or endpoints)"));
+                            + " has no dry run (must be a command on groups, sites, DNS records or endpoints)"));
         }
         return withChecks(
                 command,

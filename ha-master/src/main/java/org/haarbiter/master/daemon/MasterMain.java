@@ -29,10 +29,10 @@ public final class MasterMain {
                    ha-master recover --config FILE [--check]
                    ha-master reset --config FILE
 
-              --config FILE   the settings; every key: docs/configuration.md
-              --check         check the settings and the data directory's format version, and end
+              --config FILE   the settings file; see docs/configuration.md
+              --check         validate the settings and the data directory's format version, then exit
 
-            For a stopped master, by the runbooks in docs/masters.md. The previous log is moved aside, never deleted.
+            For a stopped master, following the runbooks in docs/masters.md. The previous log is moved aside, never deleted.
               restore         start a new generation of the arbiter cluster from a backup; --check only verifies the backup
               recover         start a new generation from this master's log, as the only voter; --check only prints the log's end
               reset           empty this master's log, so that it can join the others
@@ -59,7 +59,8 @@ public final class MasterMain {
                 System.out.print(USAGE);
                 return;
             } else {
-                System.err.print("ha-master: '" + arguments[i] + "' isn't an option, or lacks its value\n" + USAGE);
+                System.err.print(
+                        "ha-master: '" + arguments[i] + "' is not an option, or its value is missing\n" + USAGE);
                 System.exit(2);
             }
         }
@@ -91,11 +92,11 @@ public final class MasterMain {
             // Before the audit file and the DNS provider are opened: a master of the wrong release must change nothing.
             JraftNode.checkFormatVersion(settings.storage().dataDirectory());
         } catch (RaftStartException e) {
-            System.err.println("ha-master can't start: " + e.getMessage());
+            System.err.println("ha-master cannot start: " + e.getMessage());
             System.exit(1);
         }
         if (checkOnly) {
-            System.out.println(file + ": no mistakes");
+            System.out.println(file + ": no errors");
             return;
         }
         System.exit(run(settings));
@@ -134,11 +135,11 @@ public final class MasterMain {
                     CollectorRegistry.defaultRegistry,
                     systemd,
                     (message, cause) -> {
-                        log.error("this master stops: {}", message, cause);
+                        log.error("this master is stopping: {}", message, cause);
                         exitCode.complete(1);
                     });
         } catch (SettingsException | IOException e) {
-            System.err.println("ha-master can't start: " + e.getMessage());
+            System.err.println("ha-master cannot start: " + e.getMessage());
             return 1;
         }
         Thread shutdownHook = new Thread(
@@ -160,7 +161,7 @@ public final class MasterMain {
             systemd.notifyReady();
             return exitCode.get();
         } catch (RaftStartException | IOException e) {
-            System.err.println("ha-master can't start: " + e.getMessage());
+            System.err.println("ha-master cannot start: " + e.getMessage());
             // A partly started node cannot be closed gracefully, and it has had no effect yet.
             Runtime.getRuntime().halt(1);
             return 1;

@@ -66,36 +66,35 @@ final class MasterMetrics {
     private final Map<String, Long> readinessNanos = new HashMap<>();
 
     MasterMetrics(CollectorRegistry registry) {
-        leader = Gauge.build("ha_master_leader", "1 where this master leads, otherwise 0")
+        leader = Gauge.build("ha_master_leader", "1 if this master is the leader, otherwise 0")
                 .register(registry);
         groups = Gauge.build("ha_groups", "groups that are steady, switching or not-adopted; leader only")
                 .labelNames("state")
                 .register(registry);
         groupEpoch = Gauge.build(
-                        "ha_group_epoch", "the group's epoch, a number that grows with each switch; on every master")
+                        "ha_group_epoch", "the group's epoch, which increases with each switch; on every master")
                 .labelNames("group")
                 .register(registry);
         memberUp = Gauge.build(
                         "ha_member_up",
-                        "1 where the server answers its agent, and the agent is heard, otherwise 0; leader only")
+                        "1 if the server responds to its agent and the agent is reachable, otherwise 0; leader only")
                 .labelNames("group", "member", "site")
                 .register(registry);
         memberDowntime = Gauge.build(
                         "ha_member_downtime",
-                        "1 while somebody works on the member, so that what is wrong with it is expected; leader only")
+                        "1 while the member is in a downtime, so its problems are expected; leader only")
                 .labelNames("group", "member")
                 .register(registry);
         writable = Gauge.build(
                         "ha_group_writable",
-                        "1 where the leader hears that the group's primary is open for writes, otherwise 0; leader only")
+                        "1 if the group's primary is reported as writable, otherwise 0; leader only")
                 .labelNames("group")
                 .register(registry);
         candidates = Gauge.build(
-                        "ha_group_candidates", "replicas of which each could take over by itself now; leader only")
+                        "ha_group_candidates", "replicas currently eligible for automatic failover; leader only")
                 .labelNames("group")
                 .register(registry);
-        auditFailing = Gauge.build(
-                        "ha_audit_failing", "1 while the file of the switch log can't be written, otherwise 0")
+        auditFailing = Gauge.build("ha_audit_failing", "1 while the audit log file cannot be written, otherwise 0")
                 .register(registry);
         lastBackupTime = Gauge.build(
                         "ha_backup_timestamp_seconds",
@@ -103,55 +102,56 @@ final class MasterMetrics {
                 .register(registry);
         dnsPending = Gauge.build(
                         "ha_dns_pending",
-                        "1 while the group's names aren't yet shown by every DNS server, otherwise 0; leader only")
+                        "1 until every DNS server serves the group's records, otherwise 0; leader only")
                 .labelNames("group")
                 .register(registry);
         dnsServerBehind = Gauge.build(
                         "ha_dns_server_groups_behind",
-                        "groups whose names this authoritative server doesn't show as they should be, or of which it can't be asked; leader only")
+                        "groups whose records on this authoritative server are out of date or cannot be queried; leader only")
                 .labelNames("server")
                 .register(registry);
         auditEvents = Counter.build(
                         "ha_audit_events_total",
-                        "entries of the switch log that this master committed as leader since its start")
+                        "audit events that this master has committed as leader since it started")
                 .labelNames("group", "kind")
                 .register(registry);
         rejectedHeartbeats = Counter.build(
                         "ha_heartbeats_rejected_total",
-                        "heartbeats that weren't believed: two agents with one name, a changed address")
+                        "heartbeats rejected, such as for a duplicate member name or a changed address")
                 .register(registry);
         endpointHealthy = Gauge.build(
                         "ha_endpoint_healthy",
-                        "1 where a quorum of masters found the endpoint of a group of endpoints healthy, otherwise 0; on every master")
+                        "1 if a quorum of masters reports the endpoint as healthy, otherwise 0; on every master")
                 .labelNames("group", "endpoint")
                 .register(registry);
         endpointShareLimited = Gauge.build(
                         "ha_endpoint_group_share_limited",
-                        "1 while the capacities of a group's endpoints keep clients from where they would go, otherwise 0; on every master")
+                        "1 while endpoint capacity limits divert clients from their preferred endpoints, otherwise 0; on every master")
                 .labelNames("group")
                 .register(registry);
         droppedHeartbeats = Counter.build(
-                        "ha_heartbeats_dropped_total", "heartbeats dropped because the loop couldn't keep up")
+                        "ha_heartbeats_dropped_total", "heartbeats dropped because the loop was overloaded")
                 .register(registry);
         heartbeats = Counter.build("ha_heartbeats_total", "heartbeats that this master has read")
                 .register(registry);
         logBytes = Counter.build(
                         "ha_raft_applied_bytes_total",
-                        "bytes of the Raft log's entries that this master has applied since its start")
+                        "bytes of Raft log entries that this master has applied since it started")
                 .register(registry);
         unreachableMembers = Gauge.build(
-                        "ha_members_unreachable", "members of adopted groups that the leader doesn't hear; 0 on others")
+                        "ha_members_unreachable",
+                        "members of adopted groups that are unreachable from the leader; 0 on followers")
                 .register(registry);
         massFailureSuspected = Gauge.build(
                         "ha_mass_failure_suspected",
-                        "1 while so many primaries are silent at once that the leader suspects itself, otherwise 0")
+                        "1 while so many primaries are unreachable that the leader suspects a network partition, otherwise 0")
                 .register(registry);
         queuedSwitches = Gauge.build(
-                        "ha_switches_queued", "groups that wait for their turn to switch; 0 but on the leader")
+                        "ha_switches_queued", "groups whose switch is queued by the concurrency limit; 0 on followers")
                 .register(registry);
         adminReadDuration = Histogram.build(
                         "ha_admin_read_duration_seconds",
-                        "how long questions of hactl, the console and other observers held the thread that decides, each time")
+                        "time for which reads by hactl, the console and other clients occupied the decision thread, per batch")
                 .buckets(0.001, 0.0025, 0.005, 0.01, 0.025, 0.1)
                 .register(registry);
         outages = Histogram.build(

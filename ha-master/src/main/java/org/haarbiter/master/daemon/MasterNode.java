@@ -377,7 +377,7 @@ public final class MasterNode implements AutoCloseable {
         }
         if (!admin.onLoopback()) {
             LOG.warn(
-                    "admin {}: whoever reaches the admin port is an admin (set 'tls' and 'access', or use a loopback address)",
+                    "admin {}: every client that reaches the admin port has the admin role (set 'tls' and 'access', or use a loopback address)",
                     admin);
         }
         return Authorizer.allowAll(hosts);
@@ -452,7 +452,9 @@ public final class MasterNode implements AutoCloseable {
     private void propagateCommitIndex() {
         log.catchUp().whenComplete((ignored, failure) -> {
             if (failure != null) {
-                LOG.debug("the other masters learn of a change of names with the next message: {}", failure.toString());
+                LOG.debug(
+                        "cannot propagate the commit index; followers get the DNS change with the next message: {}",
+                        failure.toString());
             }
         });
     }
@@ -464,7 +466,7 @@ public final class MasterNode implements AutoCloseable {
                 })
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
-                        LOG.warn("what was found beside the decision thread isn't taken in: {}", failure.toString());
+                        LOG.warn("cannot pass a background result to the decision thread: {}", failure.toString());
                     }
                 });
     }
@@ -481,7 +483,7 @@ public final class MasterNode implements AutoCloseable {
         Thread thread = new Thread(
                 () -> {
                     int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
-                    LOG.info("rehearsed {} switches, {} completed", WARMUP_SWITCHES, completed);
+                    LOG.info("warm-up ran {} switches, {} completed", WARMUP_SWITCHES, completed);
                     Niceness.deprioritizeCompilerThreads();
                 },
                 "rehearsal");
@@ -556,15 +558,15 @@ public final class MasterNode implements AutoCloseable {
     CommandResult repairDns(String group) {
         int sent = publisher == null ? 0 : publisher.repair(group);
         if (sent > 0) {
-            return new CommandResult(true, "the names of " + sent + " group(s) are sent to the DNS again", 0, 0);
+            return new CommandResult(true, "republishing the DNS records of " + sent + " group(s)", 0, 0);
         }
         return new CommandResult(
                 false,
                 publisher == null
-                        ? "these masters keep no DNS names (section 'dns' of their settings)"
+                        ? "these masters manage no DNS records (section 'dns' of their settings)"
                         : group.isEmpty()
-                                ? "there are no names yet: no group is adopted"
-                                : "no names of a group '" + group + "' (known: "
+                                ? "there are no DNS records yet: no group is adopted"
+                                : "no DNS records for group '" + group + "' (known: "
                                         + String.join(
                                                 ", ", loop.state().groups().keySet()) + ")",
                 0,
@@ -583,7 +585,7 @@ public final class MasterNode implements AutoCloseable {
         EmbeddedDnsServer embedded = embeddedDns;
         return embedded == null
                 ? CompletableFuture.completedFuture(
-                        "these masters don't answer for a zone themselves, so they keep names of groups only, and not '"
+                        "without the embedded DNS server, these masters manage only group records, not '"
                                 + records.key() + "' (dns: provider: embedded)")
                 : loop.query(arbiter -> {
                     String problem = embedded.problem(records, arbiter.state());
@@ -595,7 +597,7 @@ public final class MasterNode implements AutoCloseable {
     @Nullable
     String nameProblem(String name) {
         if (recordPlanner == null) {
-            return "these masters keep no DNS names, so none leads anywhere (section 'dns' of their settings)";
+            return "these masters manage no DNS records, so the name would not resolve (section 'dns' of their settings)";
         }
         TreeSet<String> groups = new TreeSet<>(loop.state().groups().keySet());
         loop.state().tombstones().forEach((group, tombstone) -> {
@@ -610,7 +612,7 @@ public final class MasterNode implements AutoCloseable {
         EmbeddedDnsSettings embedded =
                 settings.dns() == null ? null : settings.dns().embedded();
         return problem == null && embedded != null && embedded.nameServers().containsKey(name)
-                ? "the name '" + name + "' is that of a server of the zone (another name)"
+                ? "the name '" + name + "' is used by a name server of the zone (choose another name)"
                 : problem;
     }
 
@@ -715,11 +717,11 @@ public final class MasterNode implements AutoCloseable {
             membership
                     .transferLeadership(
                             "arbiter",
-                            master + " hears members that " + settings.name() + " doesn't hear",
+                            master + " receives heartbeats from members that are unreachable from " + settings.name(),
                             raftAddress(master))
                     .thenAccept(result -> {
                         if (!result.accepted()) {
-                            LOG.warn("the lead stays here: {}", result.message());
+                            LOG.warn("leadership transfer failed: {}", result.message());
                         }
                     });
         }
@@ -748,7 +750,7 @@ public final class MasterNode implements AutoCloseable {
             loop.commit(entry).whenComplete((index, failure) -> {
                 if (failure != null) {
                     LOG.warn(
-                            "that a hook has ended isn't in the log, so the next leader runs it again: {}",
+                            "cannot commit a hook's completion, so the next leader will run it again: {}",
                             failure.toString());
                 }
             });
@@ -770,7 +772,7 @@ public final class MasterNode implements AutoCloseable {
     private final class AgentListener implements LinkServerListener {
         @Override
         public void onConnected(AgentConnection agent) {
-            LOG.info("{} is there", agent);
+            LOG.info("{} connected", agent);
         }
 
         @Override
@@ -789,12 +791,12 @@ public final class MasterNode implements AutoCloseable {
 
         @Override
         public void onRequest(AgentConnection from, PeerLeaseRequest request) throws WireException {
-            throw new WireException("frame: a request for a permission (must be a heartbeat: this is a master)");
+            throw new WireException("frame: a peer lease request (must be a heartbeat: this is a master)");
         }
 
         @Override
         public void onDisconnected(AgentConnection agent) {
-            LOG.info("{} is gone", agent);
+            LOG.info("{} disconnected", agent);
         }
     }
 
@@ -824,9 +826,9 @@ public final class MasterNode implements AutoCloseable {
                         new Rejection(report.group(), problem, Ticker.SYSTEM.nanos()));
             }
             throw new WireException(
-                    "member " + report.member() + " of group " + report.group() + " says that its server is at "
-                            + report.address() + (recorded == null ? "" : ", and it was at " + recorded.address())
-                            + " (must be a host that its agent's certificate names)");
+                    "member " + report.member() + " of group " + report.group() + " reports the server address "
+                            + report.address() + (recorded == null ? "" : " instead of " + recorded.address())
+                            + " (must be a host in its agent's certificate)");
         }
     }
 
@@ -912,8 +914,8 @@ public final class MasterNode implements AutoCloseable {
             }
             if (systemd.isEnabled()) {
                 int groups = arbiter.state().groups().size();
-                systemd.notifyStatus(
-                        (isLeader ? "leads" : "follows") + ", " + groups + " groups, log index " + loop.appliedIndex());
+                systemd.notifyStatus((isLeader ? "leader" : "follower") + ", " + groups + " groups, log index "
+                        + loop.appliedIndex());
                 systemd.keepAlive(nowNanos);
             }
         }
@@ -988,7 +990,8 @@ public final class MasterNode implements AutoCloseable {
             String key = heartbeat.report().group() + "/" + heartbeat.report().member();
             if (rejections.put(key, new Rejection(heartbeat.report().group(), problem, Ticker.SYSTEM.nanos()))
                     == null) {
-                LOG.warn("heartbeat of group {} refused: {}", heartbeat.report().group(), problem);
+                LOG.warn(
+                        "heartbeat of group {} rejected: {}", heartbeat.report().group(), problem);
             }
         }
 

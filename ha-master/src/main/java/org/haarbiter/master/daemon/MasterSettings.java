@@ -220,7 +220,7 @@ public record MasterSettings(
     public Addresses self() {
         Addresses found = masters.get(name);
         if (found == null) {
-            throw new IllegalStateException("master " + name + " isn't among " + masters.keySet());
+            throw new IllegalStateException("master " + name + " is not among " + masters.keySet());
         }
         return found;
     }
@@ -269,7 +269,7 @@ public record MasterSettings(
                 all.add(addresses.sentinel());
             }
             for (HostPort endpoint : all) {
-                section.check(!seen.contains(endpoint), "raft", endpoint, "every address may stand once in masters");
+                section.check(!seen.contains(endpoint), "raft", endpoint, "each address must be unique within masters");
                 seen.add(endpoint);
             }
             masters.put(master.getKey(), addresses);
@@ -286,7 +286,7 @@ public record MasterSettings(
                 masters.size() % 2 == 1 || root.flag("join", false) || JraftNode.isInitialized(dataDirectory),
                 "masters",
                 masters.size() + " masters",
-                "must be 1, 3 or 5 to found an arbiter cluster; a master that is added to one needs 'join: true'");
+                "must be 1, 3 or 5 to bootstrap an arbiter cluster; a master that is added to one needs 'join: true'");
         Timing timing = Timing.read(root.section("timing"));
         SettingsSection dns = root.section("dns");
         SettingsSection tls = root.section("tls");
@@ -295,7 +295,7 @@ public record MasterSettings(
                 !tls.isPresent() || access.isPresent(),
                 "access",
                 "missing",
-                "must say who may do what where there is 'tls', such as access: {certificates: {alice: admin}}");
+                "must assign roles when 'tls' is set, such as access: {certificates: {alice: admin}}");
         return new MasterSettings(
                 root.name("cluster-id"),
                 name,
@@ -380,18 +380,17 @@ public record MasterSettings(
                 encrypted || certificates.isEmpty(),
                 "certificates",
                 roleNames.keySet(),
-                "must be left out where the admin port has no TLS (section 'tls'): no certificate is shown there");
+                "must be omitted if the admin port has no TLS (section 'tls'), because clients cannot present certificates");
         section.check(
                 encrypted || tokens == null || self == null || self.admin().onLoopback(),
                 "tokens-file",
                 String.valueOf(tokens),
-                "must be left out where the admin port has no TLS (section 'tls') and isn't on loopback: a token would"
-                        + " be read by whoever listens");
+                "must be omitted if the admin port has no TLS (section 'tls') and is not on loopback, because tokens could be intercepted");
         section.check(
                 tokens != null || !certificates.isEmpty(),
                 "certificates",
                 "none",
-                "must name somebody, or tokens-file must: otherwise nobody may do anything");
+                "must list at least one caller unless tokens-file is set; otherwise all access is denied");
         if (tokens != null) {
             try {
                 var unused = new TokenFile(tokens, Ticker.SYSTEM);
@@ -410,7 +409,8 @@ public record MasterSettings(
         try {
             return Credentials.read(file);
         } catch (SettingsException e) {
-            root.check(false, "sentinel-credentials-file", file, "must hold 'user' and 'password': " + e.getMessage());
+            root.check(
+                    false, "sentinel-credentials-file", file, "must contain 'user' and 'password': " + e.getMessage());
             return null;
         }
     }
@@ -500,8 +500,7 @@ public record MasterSettings(
                 durability != Durability.BOUNDED || millis == 0 || millis >= minLagMillis,
                 "max-lag-millis",
                 millis,
-                "must be at least " + minLagMillis
-                        + ", a lease, a silence and the gathering of replicas, or 0 for any");
+                "must be at least " + minLagMillis + " (lease + heartbeat timeout + replica wait), or 0 for no limit");
         root.check(problem == null, "durability", durability.name().toLowerCase(Locale.ROOT), String.valueOf(problem));
         return problem == null
                 ? new Policy(durability, millis, transactions, onNoSyncReplica, Policy.DEFAULT_PRIORITY)
@@ -552,7 +551,10 @@ public record MasterSettings(
             secret = key.password();
         } catch (SettingsException e) {
             section.check(
-                    false, "key-file", keyFile, "must hold 'user: KEY-NAME' and 'password: SECRET': " + e.getMessage());
+                    false,
+                    "key-file",
+                    keyFile,
+                    "must contain 'user: KEY-NAME' and 'password: SECRET': " + e.getMessage());
         }
         try {
             return new Rfc2136Settings(
@@ -579,14 +581,14 @@ public record MasterSettings(
         try {
             key = OwnerOnlyFile.read(keyFile).strip();
         } catch (SettingsException e) {
-            section.check(false, "api-key-file", keyFile, "must hold PowerDNS' api-key: " + e.getMessage());
+            section.check(false, "api-key-file", keyFile, "must contain the PowerDNS api-key: " + e.getMessage());
         }
         try {
             if (ca != null) {
                 TlsContext.trustingContext(ca);
             }
         } catch (SettingsException e) {
-            section.check(false, "ca-file", String.valueOf(ca), "must hold certificates: " + e.getMessage());
+            section.check(false, "ca-file", String.valueOf(ca), "must contain certificates: " + e.getMessage());
         }
         try {
             return new PowerDnsApiSettings(
@@ -624,7 +626,7 @@ public record MasterSettings(
 
             @Override
             public DnsProvider open() {
-                throw new IllegalStateException("these settings have mistakes");
+                throw new IllegalStateException("these settings are invalid");
             }
         };
     }

@@ -54,7 +54,7 @@ final class RaftMembershipService {
                 MasterChange.LEADER_TRANSFER,
                 MasterChange.LEADER_TRANSFER_FAILED,
                 () -> log.transferLeadership(master),
-                "leads");
+                "is the leader");
     }
 
     private CompletableFuture<CommandResult> recordAfter(
@@ -99,7 +99,7 @@ final class RaftMembershipService {
                         .whenComplete((ignored, secondAuditError) -> {
                             if (secondAuditError != null) {
                                 LOG.warn(
-                                        "that master {} {} isn't in the switch log: {}",
+                                        "cannot record in the audit log that master {} {}: {}",
                                         master,
                                         failedChange.description(),
                                         secondAuditError.toString());
@@ -123,7 +123,8 @@ final class RaftMembershipService {
             HostPort master, MasterChange change, @Nullable Long index, @Nullable Throwable auditError) {
         String message = "master " + master + " " + change.description();
         if (auditError != null) {
-            return new CommandResult(true, message + ", but the switch log lacks it: " + auditError.getMessage(), 0, 0);
+            return new CommandResult(
+                    true, message + ", but recording this in the audit log failed: " + auditError.getMessage(), 0, 0);
         }
         return new CommandResult(true, message, 0, index == null ? 0 : index);
     }

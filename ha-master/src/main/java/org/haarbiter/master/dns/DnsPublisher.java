@@ -515,11 +515,11 @@ public final class DnsPublisher implements AutoCloseable {
 
     private void onProviderError(Batch batch, RuntimeException error) {
         LOG.error(
-                "names of {} group(s) can't be published or read back",
+                "cannot publish or read back the DNS records of {} group(s)",
                 batch.attempts().size(),
                 error);
         for (Attempt attempt : batch.attempts()) {
-            String message = "a fault in the DNS provider: " + error;
+            String message = "internal error in the DNS provider: " + error;
             finish(
                     attempt,
                     batch.step(),
@@ -560,7 +560,7 @@ public final class DnsPublisher implements AutoCloseable {
         if (changed) {
             if (!status.served()) {
                 LOG.warn(
-                        "names of group {} at epoch {} aren't served everywhere: {}",
+                        "DNS records of group {} at epoch {} are not served by every server: {}",
                         task.group,
                         status.desired().epoch(),
                         status.detail());
@@ -568,7 +568,7 @@ public final class DnsPublisher implements AutoCloseable {
             try {
                 listener.onStatusChanged(status);
             } catch (RuntimeException e) {
-                LOG.error("nobody was told how it stands with the names of group {}", task.group, e);
+                LOG.error("the DNS status listener failed for group {}", task.group, e);
             }
         }
         if (step == Step.CHECK && status.served()) {
@@ -590,12 +590,12 @@ public final class DnsPublisher implements AutoCloseable {
         try {
             warnings = provider.warnings(desired, timeout);
         } catch (RuntimeException e) {
-            LOG.error("the DNS of group {} can't be checked", task.group, e);
+            LOG.error("cannot check the DNS records of group {}", task.group, e);
             warnings = List.of(DnsProvider.checkFailed(e.toString()));
         }
         synchronized (tasks) {
             if (!warnings.equals(task.warnings)) {
-                warnings.forEach(warning -> LOG.warn("names of group {}: {}", task.group, warning));
+                warnings.forEach(warning -> LOG.warn("DNS records of group {}: {}", task.group, warning));
             }
             task.warnings = warnings;
         }

@@ -59,7 +59,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
         this.catchUp = catchUp;
         this.awaitsAgents = awaitsAgents;
         server.serve(zoneBuilder.build(ClusterState.empty()));
-        server.markNotCaughtUp("this master was started and hasn't yet what the others have committed");
+        server.markNotCaughtUp("this master has just started and has not caught up with the committed log");
     }
 
     /** Opens the ports. */
@@ -84,7 +84,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
         awaitsAgents.apply(Ticker.SYSTEM.nanos() - sinceNanos).whenComplete((waiting, failure) -> {
             if (failure == null && !waiting) {
                 server.markCaughtUp();
-                LOG.info("dns server: caught up, and answers from serial {}", server.serials());
+                LOG.info("dns server: caught up, serving serial {}", server.serials());
             } else {
                 retry(() -> awaitAgents(sinceNanos));
             }

@@ -64,14 +64,14 @@ public record EmbeddedDnsSettings(
                             .allMatch(address -> IP_LITERAL.matcher(address).matches()),
                     "name-servers",
                     host + ": " + addresses,
-                    "must be an address of that server, or several with commas between them");
+                    "must be the server's IP address, or a comma-separated list of them");
             nameServers.put(host, addressList);
         });
         section.check(
                 !nameServers.isEmpty(),
                 "name-servers",
                 "none",
-                "must name the servers of the zone, such as {ns1: 10.0.1.11, ns2: 10.0.2.11}");
+                "must list the zone's name servers, such as {ns1: 10.0.1.11, ns2: 10.0.2.11}");
         TreeMap<String, List<String>> sites = new TreeMap<>();
         SettingsSection regionSites = section.section("region-sites");
         for (String region : server.regions()) {

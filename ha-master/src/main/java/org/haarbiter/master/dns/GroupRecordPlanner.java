@@ -113,7 +113,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
             if (name.equals(writeNameOf(group))
                     || name.equals(expandReadName(group))
                     || name.equals(epochName(group))) {
-                return "the name '" + name + "' is that of group '" + group + "' itself (another name)";
+                return "the name '" + name + "' is used by group '" + group + "' (choose another name)";
             }
         }
         return null;
@@ -131,9 +131,8 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
                     && name.length() > prefix.length() + suffix.length()
                     && name.startsWith(prefix)
                     && name.endsWith(suffix)) {
-                return "the name '" + name + "' is what a group '"
-                        + name.substring(prefix.length(), name.length() - suffix.length())
-                        + "' of databases would be called by (another name)";
+                return "the name '" + name + "' is reserved for a database group '"
+                        + name.substring(prefix.length(), name.length() - suffix.length()) + "' (choose another name)";
             }
         }
         return null;

@@ -211,15 +211,16 @@ public final class ZoneBuilder {
             }
             StaticRecords defaults = new StaticRecords(records.name(), records.type(), "", 0, List.of());
             if (!state.records().containsKey(defaults.key())) {
-                return "there are no records " + defaults.key() + " for the clients of other regions (set those first)";
+                return "there are no default records " + defaults.key()
+                        + " for clients of other regions (set those first)";
             }
         }
         String group = groupOf(records.name());
         if (group != null) {
-            return "the name '" + records.name() + "' is that of group '" + group + "' (another name)";
+            return "the name '" + records.name() + "' is used by group '" + group + "' (choose another name)";
         }
         if (!empty.names().getOrDefault(records.name(), List.of()).isEmpty()) {
-            return "the name '" + records.name() + "' is that of a server of the zone (another name)";
+            return "the name '" + records.name() + "' is used by a name server of the zone (choose another name)";
         }
         try {
             RecordType type = parseType(records.type());
@@ -362,7 +363,7 @@ public final class ZoneBuilder {
             }
             if (problem != null) {
                 // They were validated before the commit, but possibly against other DNS settings.
-                LOG.error("the records that were set by hand at {} can't stand in the zone: {}", name, problem);
+                LOG.error("the static records at {} are not valid in the zone: {}", name, problem);
             }
             if (problem != null || sets.isEmpty()) {
                 builder.remove(name);

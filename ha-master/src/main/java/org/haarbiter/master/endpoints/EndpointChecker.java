@@ -173,7 +173,7 @@ public final class EndpointChecker implements AutoCloseable {
                 newProbe.start();
             } catch (RuntimeException e) {
                 // A local error must not count against the endpoint.
-                LOG.error("endpoint {} of {} can't be checked", key.endpoint(), key.group(), e);
+                LOG.error("cannot check endpoint {} of {}", key.endpoint(), key.group(), e);
                 newProbe.cancel();
             }
         }

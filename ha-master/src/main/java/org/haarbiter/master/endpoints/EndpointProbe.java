@@ -174,7 +174,7 @@ final class EndpointProbe {
     }
 
     private void sendRequest(Channel connection) {
-        step = "waiting for an answer to GET " + check.path();
+        step = "waiting for a response to GET " + check.path();
         DefaultFullHttpRequest request =
                 new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, check.path(), Unpooled.EMPTY_BUFFER);
         request.headers()
@@ -198,16 +198,16 @@ final class EndpointProbe {
 
     /** Cancels the check immediately, with an unknown result. Called on the loop. */
     void cancel() {
-        finish(Result.UNKNOWN, "abandoned, " + step);
+        finish(Result.UNKNOWN, "cancelled, " + step);
     }
 
     private void onTimeout() {
         long overrunNanos = ticker.nanos() - deadlineNanos;
         if (overrunNanos > TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis()) / 2) {
             // The timer fired late, so this master may have stalled rather than the endpoint.
-            finish(Result.UNKNOWN, "this master stood still while " + step);
+            finish(Result.UNKNOWN, "this master stalled while " + step);
         } else {
-            finish(Result.FAILURE, "nothing within " + check.timeoutMillis() + " ms, " + step);
+            finish(Result.FAILURE, "timed out after " + check.timeoutMillis() + " ms, " + step);
         }
     }
 
@@ -255,7 +255,7 @@ final class EndpointProbe {
         @Override
         protected void channelRead0(ChannelHandlerContext context, HttpObject message) {
             if (!message.decoderResult().isSuccess()) {
-                step = "reading the answer to GET " + check.path() + ", which is no HTTP";
+                step = "reading the response to GET " + check.path() + ", which is not valid HTTP";
                 onFailure(message.decoderResult().cause());
                 return;
             }
@@ -276,10 +276,10 @@ final class EndpointProbe {
             if (!informational && !statusMatches) {
                 finish(
                         Result.FAILURE,
-                        "answered with status " + status + " (expected "
+                        "returned status " + status + " (expected "
                                 + (check.expectedStatus() == 0 ? "200 to 399" : check.expectedStatus()) + ")");
             }
-            step = "reading the body of an answer with status " + status;
+            step = "reading the body of a response with status " + status;
         }
 
         private void onContent(HttpContent content) {
@@ -288,14 +288,14 @@ final class EndpointProbe {
             if (expected.length > 0) {
                 body.writeBytes(chunk, Math.min(chunk.readableBytes(), body.maxWritableBytes()));
                 if (containsExpected()) {
-                    finish(Result.SUCCESS, "answered with status " + status + " and the expected body");
+                    finish(Result.SUCCESS, "returned status " + status + " and the expected body");
                     return;
                 }
             }
             if (bodyBytes >= EndpointCheck.BODY_LIMIT_BYTES || content instanceof LastHttpContent) {
                 finish(
                         expected.length == 0 ? Result.SUCCESS : Result.FAILURE,
-                        "answered with status " + status
+                        "returned status " + status
                                 + (expected.length == 0
                                         ? ""
                                         : String.format(

@@ -78,7 +78,7 @@ public final class EndpointVoteCollector {
                     } else {
                         // The master counts as abstaining, which hactl endpoint show displays.
                         LOG.debug(
-                                "master {} doesn't say what it finds of the endpoints: {}", master, failure.toString());
+                                "master {} did not report its endpoint check results: {}", master, failure.toString());
                     }
                 });
     }

@@ -39,7 +39,7 @@ final class TlsClientContexts {
             insecure = created;
             return created;
         } catch (SSLException e) {
-            throw new IllegalStateException("checks by TLS can't be made: " + e.getMessage(), e);
+            throw new IllegalStateException("cannot run TLS checks: " + e.getMessage(), e);
         }
     }
 }

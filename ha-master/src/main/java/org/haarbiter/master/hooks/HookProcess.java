@@ -56,11 +56,11 @@ final class HookProcess {
             problem = await(process, output, startNanos, timeoutMillis);
             if (problem.isEmpty()) {
                 exitCode = process.exitValue();
-                problem = exitCode == 0 ? "" : "ended with exit code " + exitCode;
+                problem = exitCode == 0 ? "" : "exited with code " + exitCode;
             }
             outputTail = readTail(output);
         } catch (IOException e) {
-            problem = "can't be run: " + e.getMessage();
+            problem = "cannot be run: " + e.getMessage();
         } finally {
             if (process != null) {
                 process.descendants().forEach(ProcessHandle::destroyForcibly);
@@ -76,7 +76,7 @@ final class HookProcess {
             throws InterruptedException, IOException {
         while (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
             if (millisSince(startNanos) >= timeoutMillis) {
-                return "hasn't ended after " + timeoutMillis + " ms and was killed";
+                return "timed out after " + timeoutMillis + " ms and was killed";
             }
             if (Files.size(output) > MAX_OUTPUT_BYTES) {
                 return "wrote more than " + (MAX_OUTPUT_BYTES >> 20) + " MB and was killed";

@@ -114,7 +114,7 @@ public final class HookRunner implements AutoCloseable {
         boolean succeeded = result.problem().isEmpty();
         String lastLines = result.output().replace("\n", " | ");
         String text = "the hook " + call.hookName() + " the switch, " + program + ", "
-                + (succeeded ? "ended well after " + result.durationMillis() + " ms" : result.problem())
+                + (succeeded ? "succeeded after " + result.durationMillis() + " ms" : result.problem())
                 + (lastLines.isEmpty()
                         ? ""
                         : ": " + lastLines.substring(Math.max(0, lastLines.length() - MAX_QUOTED_CHARS)));

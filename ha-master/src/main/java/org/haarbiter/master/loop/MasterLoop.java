@@ -308,7 +308,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 deferred.remove(next);
                 next.future()
                         .completeExceptionally(new NotLeaderException(
-                                "this master doesn't lead any more", currentLog == null ? null : currentLog.leader()));
+                                "this master is no longer the leader",
+                                currentLog == null ? null : currentLog.leader()));
             } else if (CommandTable.databaseGroup(next.command()).equals(group) && !arbiter.hasPendingDecision(group)) {
                 deferred.remove(next);
                 executeCommand(next.command(), currentLog, next.future());
@@ -334,7 +335,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
             ReplicatedLog currentLog = log;
             if (!arbiter.isLeader() || currentLog == null) {
                 future.completeExceptionally(new NotLeaderException(
-                        "this master doesn't lead", currentLog == null ? null : currentLog.leader()));
+                        "this master is not the leader", currentLog == null ? null : currentLog.leader()));
                 return;
             }
             work.accept(currentLog, future);
@@ -357,7 +358,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     private static RejectedExecutionException overloaded() {
-        return new RejectedExecutionException("the master is overloaded; ask again");
+        return new RejectedExecutionException("the master is overloaded; retry later");
     }
 
     /** The state as this node has applied it. Any thread. */
@@ -413,7 +414,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                     observer.onTick(arbiter, now);
                     arbiter.takeErrors()
                             .forEach((group, e) -> LOG.error(
-                                    "group {} couldn't be judged by what its members say, and is looked at anew",
+                                    "cannot evaluate group {} from its members' reports; it will be retried",
                                     group,
                                     e));
                 }
@@ -517,7 +518,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
         String betterLeader = arbiter.liveness().betterLeader(now);
         if (betterLeader != null) {
-            LOG.warn("master {} hears members that this one doesn't, and is to lead", betterLeader);
+            LOG.warn(
+                    "transferring leadership to master {}, which reaches members that this master cannot",
+                    betterLeader);
             peers.transferLeadership(betterLeader);
         }
     }
@@ -575,13 +578,13 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         try {
             entry = codec.entry(bytes);
         } catch (IOException e) {
-            throw new UncheckedIOException("log entry " + index + " can't be read: " + e.getMessage(), e);
+            throw new UncheckedIOException("cannot read log entry " + index + ": " + e.getMessage(), e);
         }
         ClusterState before = appliedState;
         ClusterState after = entry.applyTo(before, index);
         String violation = Invariants.findViolation(before, after, entry);
         if (violation != null) {
-            throw new IllegalStateException("log entry " + index + " breaks an invariant: " + violation);
+            throw new IllegalStateException("log entry " + index + " violates an invariant: " + violation);
         }
         appliedState = after;
         appliedIndex = index;
@@ -616,7 +619,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         try {
             state = codec.state(snapshot);
         } catch (IOException e) {
-            throw new UncheckedIOException("the snapshot can't be read: " + e.getMessage(), e);
+            throw new UncheckedIOException("cannot read the snapshot: " + e.getMessage(), e);
         }
         ClusterState before = appliedState;
         appliedState = state;

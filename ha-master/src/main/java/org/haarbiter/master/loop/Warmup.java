@@ -153,7 +153,7 @@ public final class Warmup {
             codec.state(codec.state(state));
             codec.line(codec.line(state.recentEvents().get(state.recentEvents().size() - 1)));
         } catch (IOException e) {
-            throw new UncheckedIOException("what this master writes it can't read", e);
+            throw new UncheckedIOException("the codec cannot read its own output", e);
         }
         arbiter.onApplied(state, nowNanos);
         // No hooks are run: the hook of a started switch is reported as finished immediately.

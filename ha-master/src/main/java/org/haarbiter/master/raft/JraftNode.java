@@ -235,7 +235,7 @@ public final class JraftNode implements ReplicatedLog {
                     diskError != null
                             ? diskError
                             : "raft log: the log in " + dataDir
-                                    + " can't be opened: it is damaged, or a snapshot can't be read; the lines above say what."
+                                    + " cannot be opened: it is damaged, or a snapshot is unreadable; see the preceding log lines."
                                     + " Remove this member from the cluster, and add it again with an empty directory",
                     null);
         }
@@ -255,7 +255,7 @@ public final class JraftNode implements ReplicatedLog {
         int baseMillis = settings.electionTimeoutMillis();
         int timeoutMillis = transport.server().leaderContact().timeoutMillis(baseMillis, System.nanoTime());
         if (timeoutMillis != raftNode.getOptions().getElectionTimeoutMs()) {
-            LOG.info("a silence of the leader must last {} ms before this master stands for election", timeoutMillis);
+            LOG.info("adjusted the election timeout to {} ms", timeoutMillis);
             // Keep the heartbeat interval unchanged in case this node becomes leader: the others may have shorter
             // timeouts.
             raftNode.getRaftOptions().setElectionHeartbeatFactor(HEARTBEATS_PER_TIMEOUT * timeoutMillis / baseMillis);
@@ -360,7 +360,7 @@ public final class JraftNode implements ReplicatedLog {
     public CompletableFuture<Void> catchUp() {
         NodeImpl raftNode = node;
         return raftNode == null || closed.get()
-                ? CompletableFuture.failedFuture(new NotLeaderException("this node doesn't run", leader))
+                ? CompletableFuture.failedFuture(new NotLeaderException("this node is not running", leader))
                 : readIndex(raftNode);
     }
 
@@ -372,7 +372,7 @@ public final class JraftNode implements ReplicatedLog {
                 if (status.isOk()) {
                     future.complete(null);
                 } else {
-                    future.completeExceptionally(failure("no quorum answered", status));
+                    future.completeExceptionally(failure("no response from a quorum", status));
                 }
             }
         };
@@ -387,7 +387,8 @@ public final class JraftNode implements ReplicatedLog {
     private NotLeaderException notLeaderError(long expectedTerm) {
         long term = leadingTerm;
         return new NotLeaderException(
-                "this node does not lead in term " + expectedTerm + (term < 0 ? "" : " but in term " + term), leader);
+                "this node is not the leader in term " + expectedTerm + (term < 0 ? "" : " but in term " + term),
+                leader);
     }
 
     private static IllegalStateException failure(String message, Status status) {
@@ -432,7 +433,8 @@ public final class JraftNode implements ReplicatedLog {
     public CompletableFuture<Void> addMember(HostPort member) {
         NodeImpl raftNode = node;
         if (raftNode == null || leadingTerm < 0) {
-            return CompletableFuture.failedFuture(new NotLeaderException("members are changed on the leader", leader));
+            return CompletableFuture.failedFuture(
+                    new NotLeaderException("only the leader can change the membership", leader));
         }
         // The library fails immediately if there is no connection to the new member yet.
         return transport
@@ -443,7 +445,7 @@ public final class JraftNode implements ReplicatedLog {
                         e instanceof TimeoutException
                                 ? new IllegalStateException(
                                         "member " + member
-                                                + " is not added: it can't be reached; start it in join mode with an empty data directory, and check address and TLS keys")
+                                                + " is not added: it is unreachable; start it in join mode with an empty data directory, and check its address and TLS keys")
                                 : e))
                 .thenCompose(ready -> checkGeneration(member))
                 .thenCompose(checked -> changeMembers(
@@ -474,7 +476,8 @@ public final class JraftNode implements ReplicatedLog {
     public CompletableFuture<Void> removeMember(HostPort member) {
         NodeImpl raftNode = node;
         if (raftNode == null || leadingTerm < 0) {
-            return CompletableFuture.failedFuture(new NotLeaderException("members are changed on the leader", leader));
+            return CompletableFuture.failedFuture(
+                    new NotLeaderException("only the leader can change the membership", leader));
         }
         return changeMembers(
                 "member " + member + " is not removed",
@@ -510,18 +513,18 @@ public final class JraftNode implements ReplicatedLog {
         NodeImpl raftNode = node;
         if (raftNode == null || leadingTerm < 0) {
             return CompletableFuture.failedFuture(
-                    new NotLeaderException("leadership is handed over by the leader", leader));
+                    new NotLeaderException("only the leader can transfer leadership", leader));
         }
         Transfer pending = new Transfer(
                 member,
                 new CompletableFuture<Void>().orTimeout(3L * settings.electionTimeoutMillis(), TimeUnit.MILLISECONDS));
         if (!transfer.compareAndSet(null, pending)) {
             return CompletableFuture.failedFuture(
-                    new IllegalStateException("leadership is being handed over already; wait for that"));
+                    new IllegalStateException("a leadership transfer is already in progress; wait for it to finish"));
         }
         Status status = raftNode.transferLeadershipTo(PeerTransport.peerId(member));
         if (!status.isOk()) {
-            pending.done.completeExceptionally(failure("leadership stays: " + member + " does not take it", status));
+            pending.done.completeExceptionally(failure("cannot transfer leadership to " + member, status));
         } else if (member.equals(settings.self())) {
             pending.done.complete(null);
         }
@@ -632,7 +635,7 @@ public final class JraftNode implements ReplicatedLog {
                 Thread.currentThread().interrupt();
             }
             if (stopThread.isAlive()) {
-                LOG.warn("the Raft node did not stop in {} ms; the process must end", CLOSE_TIMEOUT_MILLIS);
+                LOG.warn("the Raft node did not stop in {} ms; the process must exit", CLOSE_TIMEOUT_MILLIS);
             }
             NodeManager.getInstance()
                     .removeAddress(PeerTransport.peerId(settings.self()).getEndpoint());
@@ -714,7 +717,7 @@ public final class JraftNode implements ReplicatedLog {
             Transfer pending = transfer.get();
             if (pending != null) {
                 pending.done.completeExceptionally(
-                        new IllegalStateException("leadership stays: " + pending.target + " did not take it in time"));
+                        new IllegalStateException("the leadership transfer to " + pending.target + " timed out"));
             }
         }
 
@@ -737,7 +740,7 @@ public final class JraftNode implements ReplicatedLog {
                     pending.done.complete(null);
                 } else {
                     pending.done.completeExceptionally(
-                            new IllegalStateException(newLeader + " leads, not " + pending.target));
+                            new IllegalStateException(newLeader + " became the leader instead of " + pending.target));
                 }
             }
         }

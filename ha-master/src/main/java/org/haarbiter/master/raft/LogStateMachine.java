@@ -70,9 +70,9 @@ final class LogStateMachine implements StateMachine {
                 listener.apply(entries.getIndex(), entries.getTerm(), entry);
             } catch (Throwable e) {
                 listenerFailure = e;
-                LOG.error("entry {} can't be applied", entries.getIndex(), e);
+                LOG.error("cannot apply entry {}", entries.getIndex(), e);
                 entries.setErrorAndRollback(
-                        1, new Status(RaftError.ESTATEMACHINE, "entry %d can't be applied", entries.getIndex()));
+                        1, new Status(RaftError.ESTATEMACHINE, "cannot apply entry %d", entries.getIndex()));
                 return;
             }
             if (entries.done() instanceof Proposal proposal) {
@@ -96,19 +96,19 @@ final class LogStateMachine implements StateMachine {
             try {
                 state = serializer.get();
             } catch (Throwable e) {
-                done.run(new Status(RaftError.EINVAL, "the state can't be saved: %s", e));
-                events.onFailure("raft log: the state can't be saved as a snapshot: " + e, e);
+                done.run(new Status(RaftError.EINVAL, "cannot save the state: %s", e));
+                events.onFailure("raft log: cannot save the state as a snapshot: " + e, e);
                 return;
             }
             Status status = Status.OK();
             try {
                 SnapshotFile.write(Path.of(writer.getPath(), SnapshotFile.NAME), state);
                 if (!writer.addFile(SnapshotFile.NAME)) {
-                    status = new Status(RaftError.EIO, "the snapshot's file was not taken");
+                    status = new Status(RaftError.EIO, "cannot add the state file to the snapshot");
                 }
             } catch (IOException e) {
-                LOG.error("a snapshot can't be written to {}", writer.getPath(), e);
-                status = new Status(RaftError.EIO, "a snapshot can't be written: %s", e);
+                LOG.error("cannot write a snapshot to {}", writer.getPath(), e);
+                status = new Status(RaftError.EIO, "cannot write a snapshot: %s", e);
             }
             done.run(status);
         });
@@ -119,13 +119,13 @@ final class LogStateMachine implements StateMachine {
         try {
             long lastIndex = reader.load().getLastIncludedIndex();
             listener.loadSnapshot(lastIndex, SnapshotFile.read(Path.of(reader.getPath(), SnapshotFile.NAME)));
-            LOG.info("snapshot loaded: it stands for the log's entries up to {}", lastIndex);
+            LOG.info("snapshot loaded: it includes the log entries up to {}", lastIndex);
             entriesSinceSnapshot = 0;
             return true;
         } catch (Throwable e) {
             // If an exception escaped this method, the library would wait forever.
             listenerFailure = e;
-            LOG.error("the snapshot in {} can't be loaded", reader.getPath(), e);
+            LOG.error("cannot load the snapshot in {}", reader.getPath(), e);
             return false;
         }
     }
@@ -134,7 +134,7 @@ final class LogStateMachine implements StateMachine {
     public void onLeaderStart(long term) {
         leaderTerm = term;
         events.onLeaderStart(term);
-        notifyListener("that this node leads", () -> listener.onLeaderStart(term));
+        notifyListener("the start of its leadership", () -> listener.onLeaderStart(term));
     }
 
     @Override
@@ -143,8 +143,8 @@ final class LogStateMachine implements StateMachine {
         if (leaderTerm >= 0) {
             long term = leaderTerm;
             leaderTerm = -1;
-            LOG.info("this node leads no more in term {}: {}", term, status.getErrorMsg());
-            notifyListener("that this node leads no more", () -> listener.onLeaderStop(term));
+            LOG.info("this node is no longer the leader in term {}: {}", term, status.getErrorMsg());
+            notifyListener("the end of its leadership", () -> listener.onLeaderStop(term));
         }
     }
 
@@ -152,7 +152,7 @@ final class LogStateMachine implements StateMachine {
         try {
             call.run();
         } catch (Throwable e) {
-            events.onFailure("raft log: the master failed when it was told " + description + ": " + e, e);
+            events.onFailure("raft log: the master failed while handling " + description + ": " + e, e);
         }
     }
 
@@ -182,6 +182,6 @@ final class LogStateMachine implements StateMachine {
 
     @Override
     public void onShutdown() {
-        LOG.debug("the log's thread ends");
+        LOG.debug("the log's thread is stopping");
     }
 }

@@ -53,7 +53,7 @@ final class PeerClient implements RpcClient {
 
     @Override
     public void closeConnection(Endpoint endpoint) {
-        transport().link(endpoint).drop("the node asked for a new connection");
+        transport().link(endpoint).drop("the node requested a new connection");
     }
 
     @Override

@@ -153,7 +153,7 @@ final class PeerLink {
     void call(Object request, InvokeCallback callback, long timeoutMillis) throws RemotingException {
         PeerMessage kind = PeerMessage.of(request);
         if (kind == null || !kind.isRequest()) {
-            throw new RemotingException(request.getClass() + " is no message between masters");
+            throw new RemotingException(request.getClass() + " is not a valid message between masters");
         }
         Message message = (Message) request;
         if (message.getSerializedSize() > RaftFrame.MAX_BYTES - RaftFrame.HEADER_BYTES) {
@@ -162,10 +162,10 @@ final class PeerLink {
         }
         Channel target = readyChannel;
         if (target == null || !target.isActive()) {
-            throw new ConnectionFailureException("master " + peer + " isn't connected");
+            throw new ConnectionFailureException("master " + peer + " is not connected");
         }
         if (!target.isWritable()) {
-            throw new RemotingException("the connection to master " + peer + " is full");
+            throw new RemotingException("the send buffer for master " + peer + " is full");
         }
         try {
             loop.execute(() -> send(target, kind, message, callback, timeoutMillis));
@@ -228,7 +228,7 @@ final class PeerLink {
             complete(
                     call.callback,
                     null,
-                    new InvokeTimeoutException("no answer from master " + peer + " in " + timeoutMillis + " ms"));
+                    new InvokeTimeoutException("no response from master " + peer + " in " + timeoutMillis + " ms"));
         }
     }
 
@@ -253,8 +253,8 @@ final class PeerLink {
         }
         call.deadline.cancel(false);
         if (!call.kind.acceptsResponse(frame.message())) {
-            LOG.warn("master {} answered {} with {}; the connection is closed", peer, call.kind, frame.kind());
-            complete(call.callback, null, new RemotingException("a wrong answer from master " + peer));
+            LOG.warn("master {} responded to {} with {}; closing the connection", peer, call.kind, frame.kind());
+            complete(call.callback, null, new RemotingException("unexpected response from master " + peer));
             from.close();
             return;
         }
@@ -268,7 +268,7 @@ final class PeerLink {
         }
         // Count pings, not time: after a pause of this process the responses are still in the socket buffer.
         if (missedPings >= MAX_MISSED_PINGS) {
-            LOG.info("master {} has not answered {} pings; connecting again", peer, missedPings);
+            LOG.info("master {} missed {} pings; reconnecting", peer, missedPings);
             current.close();
             return;
         }
@@ -303,7 +303,7 @@ final class PeerLink {
                 InetAddress address = InetAddress.getByName(peer.host());
                 loop.execute(() -> connectTo(address));
             } catch (UnknownHostException e) {
-                loop.execute(() -> onConnectFailure("its name can't be resolved", e));
+                loop.execute(() -> onConnectFailure("its name cannot be resolved", e));
             }
         });
     }
@@ -342,7 +342,7 @@ final class PeerLink {
         attempt.addListener(connected -> {
             connecting = false;
             if (!connected.isSuccess()) {
-                onConnectFailure("it can't be reached", connected.cause());
+                onConnectFailure("it is unreachable", connected.cause());
             } else if (closed || transport.isIsolated()) {
                 attempt.channel().close();
             }
@@ -353,7 +353,7 @@ final class PeerLink {
         connecting = false;
         if (!failureLogged) {
             failureLogged = true;
-            LOG.info("master {} is not connected: {} ({}); trying again", peer, reason, String.valueOf(cause));
+            LOG.info("master {} is not connected: {} ({}); retrying", peer, reason, String.valueOf(cause));
         }
         connectLater();
     }
@@ -389,8 +389,8 @@ final class PeerLink {
             } else if (!failureLogged && !closed) {
                 failureLogged = true;
                 LOG.warn(
-                        "master {} closes the connection before it answers: it is stopping, or it belongs to another cluster, or"
-                                + " it does not take this master's certificate; its own log says which",
+                        "master {} closed the connection without responding: it is stopping, belongs to another cluster, or"
+                                + " rejects this master's certificate; see its log",
                         peer);
             }
             failCalls("the connection was lost");
@@ -423,7 +423,10 @@ final class PeerLink {
         try {
             executor.execute(completion);
         } catch (RejectedExecutionException e) {
-            LOG.debug("the node's threads are stopped or busy; an answer of master {} goes to a spare one", peer, e);
+            LOG.debug(
+                    "the node's executor is stopped or busy; handling a response from master {} on a fallback thread",
+                    peer,
+                    e);
             RpcUtils.runInThread(completion);
         }
     }

@@ -28,7 +28,7 @@ final class PeerRequestProcessor<Q, A> implements RpcProcessor<Q> {
             } else {
                 context.sendResponse(RpcRequests.ErrorResponse.newBuilder()
                         .setErrorCode(RaftError.EBUSY.getNumber())
-                        .setErrorMsg("not answered: " + failure)
+                        .setErrorMsg("request failed: " + failure)
                         .build());
             }
         });

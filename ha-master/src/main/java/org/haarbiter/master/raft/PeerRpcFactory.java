@@ -39,6 +39,6 @@ public final class PeerRpcFactory implements RaftRpcFactory {
 
     @Override
     public RpcServer createRpcServer(Endpoint endpoint, @Nullable ConfigHelper<RpcServer> helper) {
-        throw new UnsupportedOperationException("servers are made by PeerTransport, which knows their TLS settings");
+        throw new UnsupportedOperationException("servers are created by PeerTransport, which has their TLS settings");
     }
 }

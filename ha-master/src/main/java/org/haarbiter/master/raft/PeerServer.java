@@ -109,12 +109,12 @@ final class PeerServer implements RpcServer {
         } catch (UnknownHostException e) {
             throw new RaftStartException(
                     "this master's own address " + settings.self()
-                            + ": the name can't be resolved; correct it or the resolver",
+                            + ": the name cannot be resolved; correct it or the resolver",
                     e);
         }
         if (settings.tls() == null && !address.isLoopbackAddress()) {
             LOG.warn(
-                    "masters talk in plain text on {}: whoever reaches this port can change what the masters decide; "
+                    "Raft traffic on {} is in plain text: any client that reaches this port can change the masters' decisions; "
                             + "set TLS keys, or use a loopback address",
                     settings.self());
         }
@@ -127,10 +127,10 @@ final class PeerServer implements RpcServer {
         if (!bound.isSuccess()) {
             Throwable cause = bound.cause();
             String reason = cause instanceof BindException
-                    ? "another process has it, or it is no address of this machine"
+                    ? "it is in use by another process, or is not an address of this machine"
                     : String.valueOf(cause);
             throw new RaftStartException(
-                    "this master's address " + settings.self() + " can't be listened on: " + reason
+                    "cannot listen on this master's address " + settings.self() + ": " + reason
                             + "; stop the other process or correct the address",
                     cause);
         }
@@ -323,10 +323,10 @@ final class PeerServer implements RpcServer {
                 });
             } catch (RuntimeException e) {
                 // The node is stopping or overloaded; the peer will retry.
-                LOG.debug("a request {} of {} was not taken", frame.kind(), channel.remoteAddress(), e);
+                LOG.debug("rejected a {} request from {}", frame.kind(), channel.remoteAddress(), e);
                 call.sendResponse(RpcRequests.ErrorResponse.newBuilder()
                         .setErrorCode(RaftError.EBUSY.getNumber())
-                        .setErrorMsg("not taken: " + e)
+                        .setErrorMsg("request rejected: " + e)
                         .build());
             }
         }
@@ -382,7 +382,7 @@ final class PeerServer implements RpcServer {
         public void sendResponse(Object response) {
             PeerMessage kind = PeerMessage.of(response);
             if (kind == null || kind.isRequest()) {
-                throw new IllegalArgumentException(response.getClass() + " is no answer between masters");
+                throw new IllegalArgumentException(response.getClass() + " is not a valid response between masters");
             }
             connection.channel.writeAndFlush(new RaftFrame(kind, callId, (Message) response));
         }

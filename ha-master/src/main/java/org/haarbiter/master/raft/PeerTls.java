@@ -34,6 +34,6 @@ public record PeerTls(
     @Nullable
     String problem(SSLSession session, Channel channel) {
         String problem = verifier.verify(CertificateNames.of(session));
-        return problem == null && !revocationGuard.test(session, channel) ? "its certificate is refused" : problem;
+        return problem == null && !revocationGuard.test(session, channel) ? "its certificate is rejected" : problem;
     }
 }

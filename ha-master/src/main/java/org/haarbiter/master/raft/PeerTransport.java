@@ -144,7 +144,7 @@ final class PeerTransport implements AutoCloseable {
     void isolate() {
         isolated = true;
         server.setRejecting(true);
-        links.values().forEach(link -> link.drop("cut"));
+        links.values().forEach(link -> link.drop("isolated"));
     }
 
     void heal() {

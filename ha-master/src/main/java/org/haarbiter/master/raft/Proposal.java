@@ -34,7 +34,7 @@ final class Proposal implements Closure {
             result.complete(index);
         } else if (neverAppended(status)) {
             result.completeExceptionally(new NotLeaderException(
-                    "refused: this node does not lead in term " + expectedTerm + " (" + status.getErrorMsg() + ")",
+                    "rejected: this node is not the leader in term " + expectedTerm + " (" + status.getErrorMsg() + ")",
                     leader.get()));
         } else {
             result.completeExceptionally(new IllegalStateException("it is unknown whether the entry was committed: "

@@ -96,8 +96,8 @@ final class RaftDataDirectory implements AutoCloseable {
             OwnerOnlyFile.removeWorldAccess(path);
         } catch (IOException e) {
             throw new RaftStartException(
-                    "raft log: the data directory " + path + " can't be made (" + e
-                            + "); make it, writable for this user",
+                    "raft log: the data directory " + path + " cannot be created (" + e
+                            + "); create it and make it writable for this user",
                     e);
         }
         FileChannel lockFile = null;
@@ -126,7 +126,7 @@ final class RaftDataDirectory implements AutoCloseable {
 
     private static RaftStartException unwritable(Path path, IOException cause) {
         return new RaftStartException(
-                "raft log: the data directory " + path + " can't be written (" + cause
+                "raft log: the data directory " + path + " cannot be written (" + cause
                         + "): the disk is full or read-only, or the files belong to another user; correct that and start again",
                 cause);
     }
@@ -146,7 +146,7 @@ final class RaftDataDirectory implements AutoCloseable {
             line = FORMAT_LINE.matcher(Files.readString(file));
         } catch (IOException e) {
             throw new RaftStartException(
-                    "raft log: " + file + " can't be read (" + e + "); run the master as the user that owns it", e);
+                    "raft log: " + file + " cannot be read (" + e + "); run the master as the user that owns it", e);
         }
         int found = line.lookingAt() ? Integer.parseInt(line.group(1)) : FormatVersion.NONE;
         if (found != FormatVersion.CURRENT) {
@@ -242,7 +242,7 @@ final class RaftDataDirectory implements AutoCloseable {
         if (hasFiles(log()) || hasFiles(votes()) || hasFiles(snapshots())) {
             throw new RaftStartException(
                     "raft log: the data directory " + path + " holds a log but no file '" + IDENTITY
-                            + "' that says whose; restore that file, or remove this member from the cluster and add it again"
+                            + "' that identifies its owner; restore that file, or remove this member from the cluster and add it again"
                             + " with an empty directory",
                     null);
         }
@@ -376,8 +376,8 @@ final class RaftDataDirectory implements AutoCloseable {
             NativeLibraryLoader.getInstance().loadLibrary(directory.toString());
         } catch (IOException | UnsatisfiedLinkError e) {
             throw new RaftStartException(
-                    "raft log: the storage library can't be unpacked into and loaded from " + directory + " (" + e
-                            + "): the disk is full, or mounted noexec; correct that, or name a directory that holds librocksdbjni.so"
+                    "raft log: the storage library cannot be unpacked into and loaded from " + directory + " (" + e
+                            + "): the disk is full, or mounted noexec; correct that, or specify a directory that contains librocksdbjni.so"
                             + " with -Djava.library.path",
                     e);
         }

@@ -89,7 +89,7 @@ final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
         int minLength = greeted ? RaftFrame.HEADER_BYTES : 1;
         if (length < minLength || length > maxLength) {
             throw new TooLongFrameException(
-                    "a frame says it has " + length + " bytes (must be " + minLength + " to " + maxLength + ")");
+                    "a frame declares " + length + " bytes (must be " + minLength + " to " + maxLength + ")");
         }
         return length;
     }
@@ -116,13 +116,13 @@ final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
         int number = body.readUnsignedByte();
         PeerMessage kind = PeerMessage.fromNumber(number);
         if (kind == null || kind.isRequest() != expectsRequests) {
-            throw new CorruptedFrameException("message kind " + number + " is not taken on this connection");
+            throw new CorruptedFrameException("message kind " + number + " is not allowed on this connection");
         }
         long callId = body.readLong();
         try (ByteBufInputStream stream = new ByteBufInputStream(body)) {
             return new RaftFrame(kind, callId, kind.parse(stream));
         } catch (InvalidProtocolBufferException e) {
-            throw new CorruptedFrameException("a message of kind " + kind + " can't be read", e);
+            throw new CorruptedFrameException("cannot parse a message of kind " + kind, e);
         }
     }
 }

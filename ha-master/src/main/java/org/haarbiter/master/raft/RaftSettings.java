@@ -52,7 +52,7 @@ public record RaftSettings(
                     + ", or be empty for a node that waits to be added)");
         }
         if (new HashSet<>(initialMembers).size() != initialMembers.size()) {
-            errors.add("initial members: " + initialMembers + " (each may be named once)");
+            errors.add("initial members: " + initialMembers + " (must not contain duplicates)");
         }
         checkRange(errors, "election-timeout-millis", electionTimeoutMillis, 300, 60_000);
         checkRange(errors, "max-election-delay-millis", maxElectionDelayMillis, 100, 60_000);

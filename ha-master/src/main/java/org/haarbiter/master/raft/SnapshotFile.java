@@ -65,7 +65,7 @@ final class SnapshotFile {
         byte[] state = new byte[length];
         bytes.get(state);
         if (checksum(state) != expected) {
-            throw new IOException("the snapshot " + file + " is damaged: its checksum does not fit");
+            throw new IOException("the snapshot " + file + " is damaged: its checksum does not match");
         }
         return state;
     }

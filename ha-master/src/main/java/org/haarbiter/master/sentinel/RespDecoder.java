@@ -78,7 +78,7 @@ final class RespDecoder extends ByteToMessageDecoder {
             args.removeIf(String::isEmpty);
             return args;
         }
-        int count = parseNumber(line, 1, MAX_ARGS, "a command's number of words");
+        int count = parseNumber(line, 1, MAX_ARGS, "invalid argument count");
         for (int i = 0; i < count; i++) {
             String header = readLine(in);
             if (header == null) {
@@ -87,13 +87,13 @@ final class RespDecoder extends ByteToMessageDecoder {
             if (!header.startsWith("$")) {
                 throw new CorruptedFrameException("a command must be an array of bulk strings");
             }
-            int length = parseNumber(header, 0, MAX_COMMAND_BYTES, "a word's length");
+            int length = parseNumber(header, 0, MAX_COMMAND_BYTES, "invalid argument length");
             if (in.readableBytes() < length + Short.BYTES) {
                 return null;
             }
             args.add(in.readCharSequence(length, StandardCharsets.UTF_8).toString());
             if (in.readShort() != CRLF) {
-                throw new CorruptedFrameException("a word is longer than it says");
+                throw new CorruptedFrameException("an argument is longer than its declared length");
             }
         }
         return args;
@@ -128,12 +128,11 @@ final class RespDecoder extends ByteToMessageDecoder {
                 deadline = context.executor()
                         .schedule(
                                 () -> context.fireExceptionCaught(new TooLongFrameException(
-                                        "a command that isn't whole after " + COMMAND_TIMEOUT_MILLIS + " ms")),
+                                        "command still incomplete after " + COMMAND_TIMEOUT_MILLIS + " ms")),
                                 COMMAND_TIMEOUT_MILLIS,
                                 TimeUnit.MILLISECONDS);
             } else {
-                context.fireExceptionCaught(
-                        new TooLongFrameException("half a command, and too many others have sent half a command"));
+                context.fireExceptionCaught(new TooLongFrameException("too many clients with incomplete commands"));
             }
         }
         super.channelReadComplete(context);
@@ -143,7 +142,8 @@ final class RespDecoder extends ByteToMessageDecoder {
     protected void decodeLast(ChannelHandlerContext context, ByteBuf in, List<Object> out) throws Exception {
         super.decodeLast(context, in, out);
         if (in.isReadable()) {
-            context.fireExceptionCaught(new PrematureChannelClosureException("gone in the middle of a command"));
+            context.fireExceptionCaught(
+                    new PrematureChannelClosureException("connection closed in the middle of a command"));
         }
     }
 

@@ -138,7 +138,7 @@ final class SentinelCommandHandler {
             case "QUIT" -> new Response(List.of(RespReply.OK), true);
             default ->
                 Response.of(RespReply.error("unknown command '" + request.get(0)
-                        + "' (this is a master of HA Arbiter, which answers as a Sentinel)"));
+                        + "' (this is a master of HA Arbiter, which emulates Sentinel)"));
         };
     }
 
@@ -341,8 +341,8 @@ final class SentinelCommandHandler {
                     "SIMULATE-FAILURE",
                     "DEBUG" -> {
                 return RespReply.error(
-                        "SENTINEL " + subcommand + " isn't available: this is a master of HA Arbiter, which answers"
-                                + " questions only (use hactl switchover GROUP --reason ...)");
+                        "SENTINEL " + subcommand + " is not available: this is a master of HA Arbiter, which supports"
+                                + " only queries (use hactl switchover GROUP --reason ...)");
             }
             default -> {
                 return RespReply.error(
@@ -367,12 +367,12 @@ final class SentinelCommandHandler {
                 group.down()
                         ? new RespReply.Failure(
                                 "NOQUORUM " + (serverInfo.peers().size() + 1)
-                                        + " masters of HA Arbiter are there, and nobody takes writes: hactl why "
+                                        + " masters of HA Arbiter, but no member is writable: hactl why "
                                         + group.name())
                         : group.failoverBlocker().isEmpty()
                                 ? new RespReply.SimpleString(
                                         "OK " + (serverInfo.peers().size() + 1)
-                                                + " masters of HA Arbiter. A quorum of them has confirmed this answer")
+                                                + " masters of HA Arbiter. A quorum of them has confirmed this reply")
                                 : new RespReply.Failure("NOGOODSLAVE " + group.failoverBlocker());
             default ->
                 new RespReply.Array(group.replicas().stream()

@@ -129,8 +129,8 @@ public final class SentinelServer implements AutoCloseable {
         if (failure != null) {
             close();
             throw new IOException(
-                    "sentinel: can't listen on " + bindAddress + ": " + failure.getMessage()
-                            + " (must be an address of this machine and a port nobody uses)",
+                    "sentinel: cannot listen on " + bindAddress + ": " + failure.getMessage()
+                            + " (must be an address of this machine and a free port)",
                     failure);
         }
         clients.add(bound.channel());
@@ -198,7 +198,7 @@ public final class SentinelServer implements AutoCloseable {
                 limits.recordRejection(
                         ConnectionLimits.Reason.RATE,
                         host,
-                        "more than " + COMMANDS_PER_SECOND + " commands a second; it is read more slowly",
+                        "more than " + COMMANDS_PER_SECOND + " commands per second; the client is throttled",
                         System.nanoTime());
                 context.channel().config().setAutoRead(false);
                 context.executor()
@@ -210,7 +210,7 @@ public final class SentinelServer implements AutoCloseable {
                                 TimeUnit.MILLISECONDS);
             }
             if (pending.size() >= MAX_PIPELINED) {
-                reject(context, "more than " + MAX_PIPELINED + " commands wait for their answers");
+                reject(context, "more than " + MAX_PIPELINED + " pipelined commands are pending");
                 return;
             }
             pending.add(request);
@@ -234,8 +234,8 @@ public final class SentinelServer implements AutoCloseable {
                                     failure == null
                                             ? handler.handle(request)
                                             : SentinelCommandHandler.Response.of(RespReply.error(
-                                                    "this master of HA Arbiter isn't in touch with a quorum, so its"
-                                                            + " answer might be old; ask another")));
+                                                    "this master of HA Arbiter cannot reach a quorum, so its"
+                                                            + " reply might be stale; try another master")));
                             processPending(context);
                         }));
             }
@@ -269,7 +269,7 @@ public final class SentinelServer implements AutoCloseable {
                 return;
             }
             if (!channel.isWritable()) {
-                LOG.warn("sentinel: {} doesn't read what it is told; closed", channel.remoteAddress());
+                LOG.warn("sentinel: disconnecting {}, which does not read its messages", channel.remoteAddress());
                 channel.close();
                 return;
             }
@@ -302,7 +302,10 @@ public final class SentinelServer implements AutoCloseable {
             if (error instanceof IOException || error instanceof PrematureChannelClosureException) {
                 LOG.debug("sentinel: {}: {}", context.channel().remoteAddress(), error.toString());
             } else {
-                LOG.error("sentinel: {}: a defect; closed", context.channel().remoteAddress(), error);
+                LOG.error(
+                        "sentinel: {}: internal error; closing the connection",
+                        context.channel().remoteAddress(),
+                        error);
             }
             context.close();
         }

@@ -61,7 +61,7 @@ public record SentinelSettings(
                     .digest((cluster + "/" + master).getBytes(StandardCharsets.UTF_8));
             return HexFormat.of().formatHex(hash);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every Java has SHA-1", e);
+            throw new IllegalStateException("every JDK has SHA-1", e);
         }
     }
 }

@@ -55,7 +55,7 @@ public final class MemberServer implements AutoCloseable {
 
     private static final int MAX_RESULTS = 200;
     private static final Histogram REQUEST_SECONDS = Histogram.build(
-                    "member_request_duration_seconds", "From a request's arrival to its answer.")
+                    "member_request_duration_seconds", "The time from a request's arrival to its response.")
             .labelNames("route", "status")
             .buckets(.001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5)
             .register();
@@ -148,16 +148,14 @@ public final class MemberServer implements AutoCloseable {
         } catch (ShardException e) {
             LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
             response = e.outcomeUnknown()
-                    ? jsonResponse(
-                            504,
-                            Map.of("error", "what became of it isn't known: ask again with the same Idempotency-Key"))
-                    : jsonResponse(503, Map.of("error", "group " + e.group() + " doesn't answer: ask again"));
+                    ? jsonResponse(504, Map.of("error", "the outcome is unknown: retry with the same Idempotency-Key"))
+                    : jsonResponse(503, Map.of("error", "group " + e.group() + " is unavailable: retry"));
         } catch (DerivedStoreException e) {
             LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
-            response = jsonResponse(503, Map.of("error", "search doesn't answer: ask again"));
+            response = jsonResponse(503, Map.of("error", "search is unavailable: retry"));
         } catch (RuntimeException e) {
             LOG.error("{} {} failed", request.method(), request.uri(), e);
-            response = jsonResponse(500, Map.of("error", "a fault of the service (its log says more)"));
+            response = jsonResponse(500, Map.of("error", "internal error (see the service's log)"));
         }
         REQUEST_SECONDS
                 .labels(route, Integer.toString(response.status()))
@@ -169,7 +167,7 @@ public final class MemberServer implements AutoCloseable {
         try {
             return new Reply(status, JSON, mapper.writeValueAsString(body)).with(SOURCE, SHARD);
         } catch (JsonProcessingException e) {
-            throw new IllegalStateException("numbers and texts only", e);
+            throw new IllegalStateException("cannot serialize numbers and strings", e);
         }
     }
 
@@ -245,7 +243,7 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(
                     400,
                     "Idempotency-Key: " + (token == null ? "missing" : "'" + token + "'")
-                            + " (must be 8 to 100 characters of your choice, another for each request and the same when you ask again)");
+                            + " (must be 8 to 100 characters, unique for each request and unchanged on a retry)");
         }
         return token;
     }
@@ -258,7 +256,7 @@ public final class MemberServer implements AutoCloseable {
         }
         if (!ID.matcher(version).matches() || version.length() > 18) {
             throw new RejectedException(
-                    400, "Min-Version: '" + version + "' (must be a version that the service has answered)");
+                    400, "Min-Version: '" + version + "' (must be a version that the service has returned)");
         }
         return Long.parseLong(version);
     }
@@ -347,8 +345,7 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(404, "no member " + id);
         }
         if (member.version() < minVersion) {
-            throw new RejectedException(
-                    503, "member " + id + " is at version " + member.version() + " here: ask again");
+            throw new RejectedException(503, "member " + id + " is at version " + member.version() + " here: retry");
         }
         MemberDocument document = MemberDocument.of(member);
         if (System.nanoTime() - startNanos < OutboxRelay.FILL_TIMEOUT_NANOS) {
@@ -365,7 +362,7 @@ public final class MemberServer implements AutoCloseable {
                     ? null
                     : ok(MemberDocument.of(found).body(), "replica");
         } catch (ShardException e) {
-            LOG.info("member {} is on no replica that answers: {}", member, e.getMessage());
+            LOG.info("cannot read member {} from a replica: {}", member, e.getMessage());
             return null;
         }
     }
@@ -374,7 +371,7 @@ public final class MemberServer implements AutoCloseable {
         try {
             return search == null ? null : search.get(caller, member);
         } catch (DerivedStoreException e) {
-            LOG.info("member {} is in no shard that answers, and search doesn't answer: {}", member, e.getMessage());
+            LOG.info("cannot read member {} from its shard or from search: {}", member, e.getMessage());
             return null;
         }
     }
@@ -387,7 +384,7 @@ public final class MemberServer implements AutoCloseable {
                     400, "?" + query + " (must be ?platform=PLATFORM, with &limit=1 to " + MAX_RESULTS + ")");
         }
         if (search == null) {
-            throw new RejectedException(404, "there is no search here ('search' in the service's settings)");
+            throw new RejectedException(404, "search is not configured ('search' in the service's settings)");
         }
         String limit = matcher.group(2);
         int count = limit == null ? MAX_RESULTS : Integer.parseInt(limit);
@@ -407,11 +404,11 @@ public final class MemberServer implements AutoCloseable {
     private Reply account(Account account) throws RejectedException, ShardException {
         if (shards.audit().locked(account)) {
             throw new RejectedException(
-                    409, account + " is locked: two members have it, and a person must decide whose it is");
+                    409, account + " is locked: two members are bound to it, and an operator must choose one");
         }
         Long member = bindings.memberOf(account);
         if (member == null) {
-            throw new RejectedException(404, "nobody has " + account);
+            throw new RejectedException(404, "no member has " + account);
         }
         return jsonResponse(200, Map.of("member", Long.toString(member)));
     }
@@ -423,7 +420,8 @@ public final class MemberServer implements AutoCloseable {
             case HELD -> throw new RejectedException(409, account + " belongs to another member, or is being bound");
             case PLATFORM_TAKEN ->
                 throw new RejectedException(409, "member " + member + " has another account of " + account.platform());
-            case VOID -> throw new RejectedException(409, "this Idempotency-Key is used up (another one may do)");
+            case VOID ->
+                throw new RejectedException(409, "this Idempotency-Key was already used (retry with a new one)");
             case NO_MEMBER -> throw new RejectedException(404, "no member " + member);
         };
     }
@@ -435,6 +433,6 @@ public final class MemberServer implements AutoCloseable {
 
     /** Logs an unfinished request for {@link Bindings}; {@link OutboxRelay} finds the remaining work. */
     public static void logUnfinished(Account account, @Nullable ShardException e) {
-        LOG.info("{} is decided, and written down everywhere later", account, e);
+        LOG.info("the request for {} is decided; the remaining shard updates are deferred", account, e);
     }
 }

@@ -65,7 +65,7 @@ public final class DerivedStores implements AutoCloseable {
         try {
             sink.put(members);
         } catch (DerivedStoreException e) {
-            LOG.debug("{} members are kept later", members.size(), e);
+            LOG.debug("deferred the write of {} members", members.size(), e);
         }
     }
 

@@ -85,7 +85,7 @@ public final class RedisCache implements DerivedStore {
 
     private void checkBackoff() throws DerivedStoreException {
         if (System.nanoTime() - backoffUntilNanos < 0) {
-            throw new DerivedStoreException("group " + settings.group() + " gave no answer a moment ago");
+            throw new DerivedStoreException("group " + settings.group() + " is in back-off after a recent failure");
         }
     }
 

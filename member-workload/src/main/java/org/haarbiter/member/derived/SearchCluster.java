@@ -77,7 +77,7 @@ public final class SearchCluster implements DerivedStore {
     /** Tries the node that responded last, then the others. */
     private JsonNode request(String method, String path, String body) throws DerivedStoreException {
         if (System.nanoTime() - backoffUntilNanos < 0) {
-            throw new DerivedStoreException("cluster " + nodes + " gave no answer a moment ago");
+            throw new DerivedStoreException("cluster " + nodes + " is in back-off after a recent failure");
         }
         DerivedStoreException lastFailure = new DerivedStoreException("cluster without nodes");
         for (int i = 0; i < nodes.size(); i++) {
@@ -126,7 +126,7 @@ public final class SearchCluster implements DerivedStore {
                     && PARSE_ERRORS.contains(result.path("error").path("type").asText())) {
                 // Retrying would fail forever and block all later documents.
                 LOG.error(
-                        "cluster {} refuses document {} of {}, which is left out: {}",
+                        "cluster {} rejected document {} of {}, which is skipped: {}",
                         nodes,
                         result.path("_id").asText(),
                         result.path("_index").asText(),
@@ -135,7 +135,7 @@ public final class SearchCluster implements DerivedStore {
             }
             // A conflict means that a newer version is stored.
             if (status >= MIN_ERROR_STATUS && status != CONFLICT) {
-                throw new DerivedStoreException("cluster " + nodes + " refuses a document of "
+                throw new DerivedStoreException("cluster " + nodes + " rejected a document of "
                         + result.path("_index").asText() + ": "
                         + result.path("error").path("reason").asText("status " + status));
             }
@@ -163,7 +163,7 @@ public final class SearchCluster implements DerivedStore {
             // One invalid document, such as one with a key over 512 bytes, fails the whole batch.
             if (batch.size() == 1) {
                 LOG.error(
-                        "cluster {} can't take document {}, which is left out",
+                        "cluster {} rejected document {}, which is skipped",
                         nodes,
                         batch.get(0).id(),
                         e);

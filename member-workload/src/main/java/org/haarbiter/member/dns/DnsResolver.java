@@ -48,7 +48,7 @@ public final class DnsResolver {
                 resolver.setTimeout(TIMEOUT);
                 this.servers.add(resolver);
             } catch (UnknownHostException e) {
-                throw new IllegalArgumentException("dns: " + server + " can't be resolved (must be an address)", e);
+                throw new IllegalArgumentException("dns: " + server + " cannot be resolved (must be an address)", e);
             }
         }
     }

@@ -72,7 +72,7 @@ public final class AnomalyReport {
                         Kind.FREQUENT_REBINDING,
                         item.account(),
                         item.member(),
-                        item.members() + " members have given up " + item.account() + " within "
+                        item.members() + " members have unbound " + item.account() + " within "
                                 + AuditStore.FORMER_RETENTION_DAYS + " days"));
             }
             for (BindingRow item : shards.bindings()
@@ -82,7 +82,7 @@ public final class AnomalyReport {
                         item.account(),
                         item.member(),
                         item.account() + " has been reserved for member " + item.member()
-                                + " for more than an hour: the log of 'member serve' says why"));
+                                + " for more than an hour: check the log of 'member serve'"));
             }
         }
         return anomalies;

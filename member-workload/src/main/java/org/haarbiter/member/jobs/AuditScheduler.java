@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
 public final class AuditScheduler implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuditScheduler.class);
     private static final Gauge FINDINGS = Gauge.build(
-                    "member_audit_findings", "What the last audit of this instance found, and couldn't mend.")
+                    "member_audit_findings", "The unresolved findings of this instance's last audit.")
             .labelNames("kind")
             .register();
     private static final Duration RETRY_DELAY = Duration.ofMinutes(5);
@@ -98,7 +98,7 @@ public final class AuditScheduler implements AutoCloseable {
         try (Connection connection = dataSource.getConnection()) {
             return connection.isValid(1);
         } catch (SQLException e) {
-            LOG.info("audits begin later: {}", e.getMessage());
+            LOG.info("cannot start audits yet: {}", e.getMessage());
             return false;
         }
     }
@@ -118,7 +118,7 @@ public final class AuditScheduler implements AutoCloseable {
             for (Finding finding : findings) {
                 if (audit.persists(finding) && !audit.repair(finding)) {
                     LOG.error(
-                            "{}: member {} and another one may both believe that {} is theirs",
+                            "{}: member {} and another member may both be bound to {}",
                             finding.kind().label(),
                             finding.member(),
                             finding.account());
@@ -140,13 +140,13 @@ public final class AuditScheduler implements AutoCloseable {
                 return stale.incrementAndGet() > 0;
             });
             LOG.info(
-                    "audit: {} accounts and {} copies of members looked wrong; left as they are: {}",
+                    "audit: found {} inconsistent accounts and {} stale members in derived stores; unresolved: {}",
                     findings.size(),
                     stale.get(),
                     unresolved);
         } catch (ShardException | DerivedStoreException e) {
             // The scheduler logs and counts the failure, and retries later.
-            throw new IllegalStateException("the audit ends early: " + e.getMessage(), e);
+            throw new IllegalStateException("the audit was aborted: " + e.getMessage(), e);
         }
     }
 

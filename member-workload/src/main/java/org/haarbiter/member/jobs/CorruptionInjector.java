@@ -64,15 +64,15 @@ public final class CorruptionInjector {
         }
         return switch (kind) {
             case DUPLICATE_BINDING ->
-                account + " of member " + member + " is member " + createMember(List.of(account)) + "'s, too";
-            case MISSING_OWNER -> "nobody knows that member " + member + " has " + account;
-            case ORPHANED_OWNER -> account + " is kept for member " + member + ", who never bound it";
+                account + " of member " + member + " is also bound to member " + createMember(List.of(account));
+            case MISSING_OWNER -> "member " + member + " is bound to " + account + ", which has no owner row";
+            case ORPHANED_OWNER -> account + " is owned by member " + member + ", who never bound it";
             case STALE -> {
                 shards.executeUnchecked(
                         settings.shards().ofMember(member),
                         "UPDATE {}.member SET version=version+1 WHERE member_id=?",
                         member);
-                yield "member " + member + " has changed, and no copy has heard of it";
+                yield "member " + member + " was changed without updating the derived stores";
             }
         };
     }

@@ -169,7 +169,7 @@ public final class OutboxRelay implements AutoCloseable {
             } catch (InterruptedException e) {
                 return;
             } catch (RuntimeException e) {
-                LOG.info("copies hear later of some changes: {}", e.getMessage());
+                LOG.info("deferred publishing some changes: {}", e.getMessage());
             }
         }
     }
@@ -184,7 +184,7 @@ public final class OutboxRelay implements AutoCloseable {
                 sink.accept(documents);
             }
         } catch (ShardException e) {
-            LOG.info("copies hear later of some changes in {}: {}", shard, e.getMessage());
+            LOG.info("deferred publishing some changes in {}: {}", shard, e.getMessage());
         }
     }
 
@@ -216,10 +216,10 @@ public final class OutboxRelay implements AutoCloseable {
                 finishAbandoned(shard, unreachableGroups);
             } catch (ShardException e) {
                 unreachableGroups.add(e.group());
-                LOG.info("what was begun in {} is ended later: {}", shard, e.getMessage());
+                LOG.info("deferred the sweep of {}: {}", shard, e.getMessage());
             } catch (RuntimeException e) {
                 // A scheduled task that throws is never run again.
-                LOG.error("the upkeep of {} failed", shard, e);
+                LOG.error("the sweep of {} failed", shard, e);
             }
         }
     }
@@ -286,7 +286,7 @@ public final class OutboxRelay implements AutoCloseable {
                 } catch (ShardException e) {
                     skipped++;
                     unreachableGroups.add(e.group());
-                    LOG.info("what needs group {} is ended later: {}", e.group(), e.getMessage());
+                    LOG.info("deferred the abandoned requests that need group {}: {}", e.group(), e.getMessage());
                 }
             }
             page = page.size() < PAGE_SIZE ? List.of() : pages.read(skipped);
@@ -316,7 +316,7 @@ public final class OutboxRelay implements AutoCloseable {
                         : shards.outbox().pending(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
             }
         } catch (DerivedStoreException e) {
-            LOG.info("{} hears later what has changed in {}: {}", name, shard, e.getMessage());
+            LOG.info("deferred updating {} with the changes in {}: {}", name, shard, e.getMessage());
         }
     }
 
@@ -332,7 +332,7 @@ public final class OutboxRelay implements AutoCloseable {
                 pendingResends.put(name, new HashSet<>(settings.shards().shards()));
             }
         } catch (DerivedStoreException | RuntimeException e) {
-            LOG.info("whether {} has failed over is asked later: {}", name, e.getMessage());
+            LOG.info("cannot check whether {} has failed over: {}", name, e.getMessage());
         }
     }
 

@@ -199,7 +199,7 @@ public record LedgerChecker(
     @Override
     public String toString() {
         return String.format(
-                        "%,d bindings acknowledged, %,d lost, %,d back that were taken away, %,d with two members; %,d unknown, %s; %,d stale in copies",
+                        "%,d bindings acknowledged, %,d lost, %,d resurrected, %,d with two members; %,d unknown, %s; %,d stale in derived stores",
                         acknowledged,
                         lost,
                         resurrected,
@@ -207,14 +207,13 @@ public record LedgerChecker(
                         unknown,
                         unsettled == 0 ? "all settled" : String.format("%,d accounts not settled", unsettled),
                         stale)
-                + (rejectedButBound == 0 ? "" : String.format("; %,d bound that were refused", rejectedButBound))
+                + (rejectedButBound == 0 ? "" : String.format("; %,d rejected but bound", rejectedButBound))
                 + (versionRegressions == 0
                         ? ""
-                        : String.format("; %,d members whose version went back", versionRegressions))
+                        : String.format("; %,d members with a version regression", versionRegressions))
                 + longestGapMillis.entrySet().stream()
                         .max(Map.Entry.comparingByValue())
-                        .map(gap -> String.format(
-                                "; group %s was without a binding for %,d ms at most", gap.getKey(), gap.getValue()))
+                        .map(gap -> String.format("; longest gap: group %s, %,d ms", gap.getKey(), gap.getValue()))
                         .orElse("");
     }
 }

@@ -45,7 +45,7 @@ public record LedgerEntry(
     static final String SENT = "sent";
 
     private static final Set<String> OUTCOMES = Set.of(OK, REJECTED, UNKNOWN, SENT);
-    private static final String EXPECTED_HINT = " (must be what 'member load' has written)";
+    private static final String EXPECTED_HINT = " (must be written by 'member load')";
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final ObjectReader READER = JSON.readerFor(LedgerEntry.class)
             .withFeatures(
@@ -65,7 +65,7 @@ public record LedgerEntry(
         try {
             return JSON.writeValueAsString(this);
         } catch (IOException e) {
-            throw new IllegalStateException("numbers and texts only", e);
+            throw new IllegalStateException("cannot serialize numbers and strings", e);
         }
     }
 
@@ -80,7 +80,7 @@ public record LedgerEntry(
         try (BufferedReader in =
                 new BufferedReader(new InputStreamReader(Files.newInputStream(file), StandardCharsets.UTF_8))) {
             for (String line = in.readLine(); line != null; line = in.readLine()) {
-                String error = file + ":" + (entries.size() + 1) + ": no line of a ledger" + EXPECTED_HINT;
+                String error = file + ":" + (entries.size() + 1) + ": not a ledger entry" + EXPECTED_HINT;
                 try {
                     LedgerEntry entry = READER.readValue(line);
                     if (entry == null

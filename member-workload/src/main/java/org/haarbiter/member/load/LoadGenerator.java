@@ -74,9 +74,7 @@ public final class LoadGenerator {
         public String toString() {
             return count == 0
                     ? "none"
-                    : String.format(
-                            "half within %,d ms, 99 of 100 within %,d ms, all within %,d ms",
-                            p50Millis, p99Millis, maxMillis);
+                    : String.format("p50 %,d ms, p99 %,d ms, max %,d ms", p50Millis, p99Millis, maxMillis);
         }
     }
 
@@ -118,15 +116,14 @@ public final class LoadGenerator {
         /** The summary in human-readable form. */
         public String message() {
             return String.format(
-                    "%,d bindings acknowledged, %,d requests refused, %,d unknown; longest time without one: %,d ms%n"
+                    "%,d bindings acknowledged, %,d requests rejected, %,d unknown; longest gap: %,d ms%n"
                             + "    all bindings:     %s%n"
-                            + "    before that time: %s%n"
+                            + "    before the gap:   %s%n"
                             + "    during it:        %s%n"
                             + "    after it:         %s%n"
                             + "    reads:            %s%n"
                             + "    %,d reads, %.1f %% of them from a cache, %,d failed, %,d older than the client's own last write,"
-                            + " %,d older than it had asked for%n"
-                            + "    asked again: %s",
+                            + " %,d older than the required version%n" + "    retries: %s",
                     acknowledged,
                     rejected,
                     unknown,
@@ -141,7 +138,7 @@ public final class LoadGenerator {
                     reads.failed(),
                     reads.staleReads(),
                     violations,
-                    retries.isEmpty() ? "never" : retries);
+                    retries.isEmpty() ? "none" : retries);
         }
     }
 
@@ -212,7 +209,7 @@ public final class LoadGenerator {
         }
         IOException problem = writeFailure;
         if (problem != null) {
-            throw new IOException("the ledger " + ledger + " isn't whole: " + problem.getMessage(), problem);
+            throw new IOException("the ledger " + ledger + " is incomplete: " + problem.getMessage(), problem);
         }
         return summary(List.copyOf(entries));
     }
@@ -357,7 +354,7 @@ public final class LoadGenerator {
                 response = client.send(httpRequest, HttpResponse.BodyHandlers.ofString());
             } catch (IOException e) {
                 throw new IOException(
-                        service + " can't be reached: " + cause(e) + " (is 'member serve' running there?)", e);
+                        service + " is unreachable: " + cause(e) + " (is 'member serve' running there?)", e);
             }
             if (response.statusCode() == OK) {
                 return JSON.readTree(response.body()).path("member").asLong();

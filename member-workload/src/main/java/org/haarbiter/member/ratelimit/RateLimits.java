@@ -70,14 +70,14 @@ public final class RateLimits {
         ContextUtil.enter("member", namedCallers.contains(caller) ? caller : OTHER_CALLERS);
         try {
             if (!tryAcquire(CALLER)) {
-                return "caller '" + caller + "' asks more often than it may";
+                return "caller '" + caller + "' exceeds its rate limit";
             }
             if (!tryAcquire(ALL)) {
-                return "more than " + limits.total() + " requests a second in all";
+                return "more than " + limits.total() + " requests per second in total";
             }
             return subject.isEmpty() || tryAcquire(SUBJECT, TextSanitizer.truncate(subject, MAX_SUBJECT_LENGTH))
                     ? null
-                    : "more than " + limits.perSubject() + " requests a second for " + subject;
+                    : "more than " + limits.perSubject() + " requests per second for " + subject;
         } finally {
             ContextUtil.exit();
         }

@@ -56,7 +56,7 @@ public final class SearchClient {
         Semaphore slots = slotsByName.computeIfAbsent(name, n -> new Semaphore(MAX_CONCURRENT));
         if (!slots.tryAcquire()) {
             throw new DerivedStoreException(
-                    name.host() + " answers too slowly: " + MAX_CONCURRENT + " wait for it already");
+                    name.host() + " is too slow: " + MAX_CONCURRENT + " requests are already in flight");
         }
         try {
             return client.request(
@@ -66,7 +66,7 @@ public final class SearchClient {
                     body,
                     System.nanoTime() + RESPONSE_TIMEOUT_NANOS);
         } catch (IOException e) {
-            throw new DerivedStoreException("where " + name.host() + " leads isn't known: " + e.getMessage(), e);
+            throw new DerivedStoreException("cannot resolve " + name.host() + ": " + e.getMessage(), e);
         } finally {
             slots.release();
         }

@@ -221,13 +221,13 @@ public record MemberSettings(
                     valid,
                     "buckets",
                     range,
-                    "must be within 0-" + (ShardMap.BUCKETS - 1) + ", with a bucket at least for each schema");
+                    "must be within 0-" + (ShardMap.BUCKETS - 1) + ", with at least one bucket per schema");
             for (int bucket = from; valid && bucket <= to; bucket++) {
                 section.check(
                         buckets.get(bucket).group().isEmpty(),
                         "buckets",
                         range,
-                        "must be no other group's: " + bucket + " is that of "
+                        "must not overlap with another group: " + bucket + " belongs to "
                                 + buckets.get(bucket).group());
                 int schema = (bucket - from) * schemas / (to - from + 1);
                 buckets.set(bucket, new Shard(name, prefix + "_" + schema));
@@ -308,7 +308,7 @@ public record MemberSettings(
                 valid,
                 "count",
                 count,
-                "with 'schemas' at most " + ShardMap.BUCKETS + " in all, and no 'groups' besides");
+                "multiplied by 'schemas' must be at most " + ShardMap.BUCKETS + ", and 'groups' must be absent");
         int digits = Integer.toString(count - 1).length();
         for (int bucket = 0; valid && bucket < ShardMap.BUCKETS; bucket++) {
             int schema = bucket * count * schemas / ShardMap.BUCKETS;
@@ -333,7 +333,7 @@ public record MemberSettings(
                                 cluster.hostPorts("nodes", 1, 99),
                                 cluster.has("credentials-file") ? credentials(cluster) : null,
                                 cluster.has("ca-file") ? cluster.path("ca-file") : null)));
-        section.check(!clusters.isEmpty(), "clusters", "none", "must name one at least");
+        section.check(!clusters.isEmpty(), "clusters", "none", "must list at least one");
         return new Search(
                 section.name("index", "members-1"),
                 section.hostPort(
@@ -351,7 +351,7 @@ public record MemberSettings(
         try {
             return Credentials.read(file);
         } catch (SettingsException e) {
-            section.check(false, "credentials-file", file, "must hold 'user' and 'password': " + e.getMessage());
+            section.check(false, "credentials-file", file, "must contain 'user' and 'password': " + e.getMessage());
             return new Credentials("?", "?");
         }
     }

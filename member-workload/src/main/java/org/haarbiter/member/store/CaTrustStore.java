@@ -43,7 +43,8 @@ final class CaTrustStore {
             }
             return file;
         } catch (GeneralSecurityException e) {
-            throw new IOException("ca-file " + certificates + " (must hold certificates in PEM): " + e.getMessage(), e);
+            throw new IOException(
+                    "ca-file " + certificates + " (must contain certificates in PEM): " + e.getMessage(), e);
         }
     }
 

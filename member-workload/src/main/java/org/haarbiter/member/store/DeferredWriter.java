@@ -79,7 +79,7 @@ final class DeferredWriter implements AutoCloseable {
             }
         } catch (ShardException | RuntimeException e) {
             // Keep the only writer thread alive.
-            LOG.info("{} changes in group {} are made later: {}", writes.size(), group, e.getMessage());
+            LOG.info("{} changes in group {} are postponed: {}", writes.size(), group, e.getMessage());
         }
     }
 

@@ -111,7 +111,7 @@ final class GroupDataSource implements DataSource {
         try {
             address = resolver.resolve(target.host());
         } catch (IOException e) {
-            throw new SQLException("where " + target.host() + " leads isn't known: " + e.getMessage(), "08001", e);
+            throw new SQLException("cannot resolve " + target.host() + ": " + e.getMessage(), "08001", e);
         }
         Properties properties = account;
         if (trustStore != null) {
@@ -147,14 +147,14 @@ final class GroupDataSource implements DataSource {
                 return future.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException e) {
                 if (hasMoved() && future.cancel(false)) {
-                    throw new SQLException(target.host() + " leads elsewhere now", "08001", e);
+                    throw new SQLException(target.host() + " now resolves to another address", "08001", e);
                 }
             } catch (ExecutionException e) {
                 throw e.getCause() instanceof SQLException cause ? cause : new SQLException(e.getCause());
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 boolean unused = future.cancel(false);
-                throw new SQLException("the service ends", "08001", e);
+                throw new SQLException("the service is shutting down", "08001", e);
             }
         }
     }
@@ -170,7 +170,7 @@ final class GroupDataSource implements DataSource {
 
     @Override
     public Connection getConnection(String user, String password) throws SQLException {
-        throw new SQLFeatureNotSupportedException("the account is that of the settings");
+        throw new SQLFeatureNotSupportedException("only the configured account is supported");
     }
 
     @Override

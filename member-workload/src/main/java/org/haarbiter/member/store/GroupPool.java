@@ -70,7 +70,7 @@ final class GroupPool {
                 try {
                     connection.abort(Runnable::run);
                 } catch (SQLException e) {
-                    LOG.debug("a connection that is left has ended already", e);
+                    LOG.debug("cannot abort a connection that is already closed", e);
                 }
             }
         }
@@ -152,7 +152,7 @@ final class GroupPool {
         try {
             ShardSql.run(connection, "ROLLBACK");
         } catch (SQLException e) {
-            LOG.debug("a connection ends with its transaction", e);
+            LOG.debug("rollback failed; evicting the connection", e);
             pool.evictConnection(connection);
         }
     }

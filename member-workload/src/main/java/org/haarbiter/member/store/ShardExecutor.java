@@ -164,8 +164,8 @@ final class ShardExecutor implements AutoCloseable {
                 shard.schema())) {
             if (!actual.isEmpty() && !actual.equals(expected)) {
                 throw new SettingsException(
-                        "shard " + shard + ": " + expected + " by the settings (must be " + actual
-                                + ", for which it was made: 'buckets', 'schemas' and 'count' can't be changed)",
+                        "shard " + shard + ": " + expected + " in the settings (must be " + actual
+                                + ", for which it was created: 'buckets', 'schemas' and 'count' cannot be changed)",
                         null);
             }
             verifiedShards.add(shard);
@@ -180,13 +180,13 @@ final class ShardExecutor implements AutoCloseable {
         // Once one request has exhausted the grace period, the others fail fast.
         boolean down = waitsForOutage && group.isUnresponsive(graceNanos) && group.hasPendingRequest();
         if (down || (waitsForOutage && !outageWaiters.tryAcquire())) {
-            throw new ShardException(name, false, "group " + name + " gives no answer", null);
+            throw new ShardException(name, false, "group " + name + " is not responding", null);
         }
         boolean acquired = false;
         try {
             acquired = acquireSlot(group, slots, waitsForOutage, deadline);
             if (!acquired) {
-                throw new ShardException(name, false, "group " + name + " has more requests than it answers", null);
+                throw new ShardException(name, false, "group " + name + " is overloaded", null);
             }
             group.onRequest();
             boolean unknown = false;
@@ -249,7 +249,7 @@ final class ShardExecutor implements AutoCloseable {
             group.onResponse();
             return true;
         } catch (ShardException e) {
-            LOG.debug("group {} is still away", name, e);
+            LOG.debug("group {} is still unavailable", name, e);
             return false;
         }
     }

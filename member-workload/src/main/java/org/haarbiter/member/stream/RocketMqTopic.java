@@ -131,7 +131,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
             return !consumer.fetchSubscribeMessageQueues(topic).isEmpty();
         } catch (MQClientException e) {
             // If there is another cause, creating the topic reports it.
-            LOG.debug("topic {} isn't there", topic, e);
+            LOG.debug("topic {} not found", topic, e);
             return false;
         }
     }
@@ -214,7 +214,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     private MessageQueue queue(String name) {
         MessageQueue queue = partitions.get(name);
         if (queue == null) {
-            throw new IllegalArgumentException("no part " + name + " (there are " + partitions.keySet() + ")");
+            throw new IllegalArgumentException("no partition " + name + " (there are " + partitions.keySet() + ")");
         }
         return queue;
     }
@@ -242,7 +242,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
             if (message.getKeys() == null || version == null || !version.matches("\\d{1,18}")) {
                 // Stopping at this message would block the consumer forever.
                 LOG.error(
-                        "topic {}: message {} of {} is left out: it has no key or no property '{}' (must be the document's id, and a number)",
+                        "topic {}: message {} of {} is skipped: it has no key or no property '{}' (must be the document's id, and a number)",
                         topic,
                         message.getQueueOffset(),
                         partition,

@@ -89,7 +89,7 @@ public final class StreamConsumer implements AutoCloseable {
             try {
                 boolean hasMore = step();
                 if (!lastError.isEmpty()) {
-                    LOG.info("{} is fed again", name);
+                    LOG.info("{}: consuming again", name);
                     lastError = "";
                 }
                 if (!hasMore) {
@@ -99,7 +99,7 @@ public final class StreamConsumer implements AutoCloseable {
                 gaplessPartitions.clear();
                 String message = String.valueOf(e.getMessage());
                 if (!message.equals(lastError)) {
-                    LOG.warn("{} isn't fed: {}", name, message);
+                    LOG.warn("{}: cannot consume: {}", name, message);
                     lastError = message;
                 }
                 LockSupport.parkNanos(FAILURE_BACKOFF_NANOS);
@@ -146,8 +146,9 @@ public final class StreamConsumer implements AutoCloseable {
         long position = storedPosition == null ? 0 : storedPosition;
         // Messages may have arrived since the end offset was queried.
         if (position > end && position > topic.endOffset(partition)) {
-            throw new DerivedStoreException("it has " + position + " messages of " + partition + ", which has had "
-                    + end + ": the brokers have lost their data, so give the stream another topic");
+            throw new DerivedStoreException(
+                    "the store is at offset " + position + " of " + partition + ", which ends at " + end
+                            + ": the brokers have lost their data, so configure a new topic for the stream");
         }
         if (position >= end || gaplessPartitions.contains(partition)) {
             return position;
@@ -155,7 +156,7 @@ public final class StreamConsumer implements AutoCloseable {
         long startOffset = topic.startOffset(partition);
         if (position < startOffset) {
             LOG.warn(
-                    "{} lacks messages {} to {} of {}, which the brokers have no more",
+                    "{} is missing messages {} to {} of {}, which the brokers no longer retain",
                     name,
                     position,
                     startOffset,

@@ -78,7 +78,7 @@ public final class DiskCanary implements AutoCloseable {
         if (elapsedMillis >= diskTimeoutMillis) {
             return new DiskFailure(
                     ServerState.HUNG,
-                    "the disk of " + directory + " doesn't answer: a write of 4 KiB has taken " + elapsedMillis
+                    "the disk of " + directory + " is not responding: a write of 4 KiB has taken " + elapsedMillis
                             + " ms (must be less than " + diskTimeoutMillis + ")");
         }
         String error = writeError;
@@ -123,14 +123,14 @@ public final class DiskCanary implements AutoCloseable {
                 writeError = freeBytes >= MIN_FREE_BYTES
                         ? null
                         : "the disk of " + directory + " is full: " + freeBytes + " bytes free (must be at least "
-                                + MIN_FREE_BYTES + "): make room";
+                                + MIN_FREE_BYTES + "): free space on that disk";
             } catch (FileAlreadyExistsException e) {
-                LOG.debug("{} was made by somebody else meanwhile", file);
+                LOG.debug("{} was created concurrently by another process", file);
             } catch (AccessDeniedException | NoSuchFileException e) {
                 unavailable = notMonitoredProblem(e.toString());
             } catch (IOException e) {
                 if (everSucceeded) {
-                    writeError = "the disk of " + directory + " refuses a write of 4 KiB: " + e.getMessage();
+                    writeError = "the disk of " + directory + " failed a write of 4 KiB: " + e.getMessage();
                 } else {
                     unavailable = notMonitoredProblem(String.valueOf(e.getMessage()));
                 }

@@ -50,7 +50,7 @@ public final class RebuildMarker {
             return null;
         } catch (IOException e) {
             // Fail safe: treat an unreadable marker as present.
-            LOG.error("{} can't be read: the server counts as not whole: {}", file, e.toString());
+            LOG.error("cannot read {}, so the server's data is treated as incomplete: {}", file, e.toString());
             return new Content("?", "?");
         }
     }
@@ -79,7 +79,7 @@ public final class RebuildMarker {
         if (isLogReset()) {
             return Problem.warning(
                     ProblemCode.REBUILD_REQUIRED,
-                    "The server's log was reset while it was writable, so its transactions reuse the numbers of others (recorded in "
+                    "The server's log was reset while it was writable, so its transactions reuse existing transaction IDs (recorded in "
                             + file + ").",
                     "Replace its data with hactl rebuild.");
         }

@@ -68,7 +68,7 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
             return Files.isDirectory(directory)
                     && !Files.getAttribute(directory, "unix:dev").equals(Files.getAttribute(dataDirectory, "unix:dev"));
         } catch (IOException | UnsupportedOperationException e) {
-            LOG.debug("looking on which disk {} is", directory, e);
+            LOG.debug("cannot determine the disk of {}", directory, e);
             return false;
         }
     }
@@ -104,7 +104,7 @@ public final class SecondaryDiskMonitor implements AutoCloseable {
                         ProblemCode.DISK_FULL, "The disk of " + directory + " is full.", "Free space on that disk."));
             }
         } catch (IOException e) {
-            LOG.debug("looking how much room {} has", directory, e);
+            LOG.debug("cannot determine the free space of {}", directory, e);
         }
     }
 

@@ -137,8 +137,8 @@ final class ConsistencyCheck {
             } catch (HttpClientException e) {
                 error = String.valueOf(e.getMessage());
             } catch (RuntimeException e) {
-                LOG.error("comparing with {}: a fault in the agent itself", primary, e);
-                error = "a fault in the agent itself: " + e;
+                LOG.error("internal error in the agent while comparing with {}", primary, e);
+                error = "internal error in the agent: " + e;
             }
             report(error);
             LockSupport.parkNanos(passed && !lastRoundDiffered ? INTERVAL_NANOS : RETRY_NANOS);
@@ -172,7 +172,7 @@ final class ConsistencyCheck {
             mismatch = "";
             passed = true;
             LOG.info(
-                    "this cluster holds what the primary at {} does, by count and {} documents an index",
+                    "this cluster matches the primary at {} by document count and a sample of {} documents per index",
                     primary,
                     SAMPLE_SIZE);
         }
@@ -230,15 +230,16 @@ final class ConsistencyCheck {
         TreeSet<String> missing = new TreeSet<>(primaryIndices);
         missing.removeAll(indices);
         if (!missing.isEmpty()) {
-            return "behind " + settings.aliases() + " it lacks " + missing + ": make them as they are there";
+            return "this cluster is missing " + missing + " behind " + settings.aliases()
+                    + ": create them as on the primary";
         }
         if (indices.isEmpty()) {
-            return "it has no index behind " + settings.aliases();
+            return "this cluster has no index behind " + settings.aliases();
         }
         TreeSet<String> extra = new TreeSet<>(indices);
         extra.removeAll(primaryIndices);
         if (!extra.isEmpty()) {
-            return "behind " + settings.aliases() + " the primary lacks " + extra;
+            return "the primary is missing " + extra + " behind " + settings.aliases();
         }
         int done = 0;
         for (String index : indices) {
@@ -289,7 +290,7 @@ final class ConsistencyCheck {
         long tolerance = before == after ? 0 : 2 * Math.abs(after - before) + IN_FLIGHT_TOLERANCE;
         return Math.abs(local - after) <= tolerance
                 ? ""
-                : "index " + index + " has " + local + " documents here and " + after + " there";
+                : "index " + index + " has " + local + " documents here and " + after + " on the primary";
     }
 
     private String compareSample(String index, HostPort sampledNode) throws HttpClientException {
@@ -302,7 +303,7 @@ final class ConsistencyCheck {
         }
         return ids.isEmpty()
                 ? ""
-                : ids.size() + " documents of a sample of index " + index + " differ, " + ids.get(0) + " among them";
+                : ids.size() + " sampled documents of index " + index + " differ, including " + ids.get(0);
     }
 
     /** The ids of the documents that differ between the two clusters. A single document that is too large to fetch counts as equal. */

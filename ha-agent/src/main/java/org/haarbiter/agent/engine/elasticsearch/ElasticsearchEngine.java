@@ -95,7 +95,7 @@ public final class ElasticsearchEngine implements Engine {
 
     @Override
     public void kill() throws EngineException {
-        throw new EngineException("a drill kills no node: its cluster outlives that");
+        throw new EngineException("a drill does not kill an Elasticsearch node, because its cluster would survive");
     }
 
     @Override
@@ -131,8 +131,8 @@ public final class ElasticsearchEngine implements Engine {
 
     @Override
     public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
-        throw new EngineException("making writes wait for " + requiredAcks
-                + " acknowledgements: a cluster of Elasticsearch waits for no other cluster");
+        throw new EngineException(
+                "cannot require " + requiredAcks + " acks: an Elasticsearch cluster does not wait for other clusters");
     }
 
     /**
@@ -147,9 +147,9 @@ public final class ElasticsearchEngine implements Engine {
 
     @Override
     public void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
-        throw new EngineException("rebuilding from " + donor
-                + ": the arbiter doesn't copy clusters of Elasticsearch: restore a snapshot by hand, and let the stream's"
-                + " consumer go on from there");
+        throw new EngineException("cannot rebuild from " + donor
+                + ": the arbiter does not rebuild Elasticsearch clusters; restore a snapshot manually, and let the stream's"
+                + " consumer resume from there");
     }
 
     @Override

@@ -361,9 +361,9 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                     }
                 }
             }
-            messages.add("index " + index.getKey() + ": " + documents + " documents that its last refresh has shown, "
+            messages.add("index " + index.getKey() + ": " + documents + " documents as of its last refresh, "
                     + operations + " operations by sequence numbers, " + unreplicated
-                    + " of them not in all copies yet" + timestampSuffix);
+                    + " of them not yet in all shard copies" + timestampSuffix);
         }
         if (omitted > 0) {
             messages.add(omitted + " further indices: " + omittedDocuments + " documents" + timestampSuffix);
@@ -380,7 +380,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
             if (e.kind() != HttpClientException.Kind.TOO_LONG) {
                 throw e;
             }
-            LOG.debug("there are too many shards to name those without a node", e);
+            LOG.debug("too many shards to list the unassigned ones", e);
             return "";
         }
         for (JsonNode shard : shards) {
@@ -409,7 +409,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                     minFreeRatio = (double) available / total;
                     found = String.format(
                             Locale.ROOT,
-                            "; fullest is that of node %s, %s: %d MB of %d MB left",
+                            "; the fullest disk is on node %s, %s: %d MB of %d MB left",
                             node.path("name").asText(),
                             disk.path("path").asText(),
                             available >> 20,
@@ -454,7 +454,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         if (!possible || nanos - nextStartupNanos < 0) {
             return;
         }
-        boolean submitted = submit("bringing the cluster up", () -> {
+        boolean submitted = submit("starting the cluster's shards", () -> {
             JsonNode stored = request(
                     "GET",
                     "/_cluster/settings?include_defaults=true&filter_path=*."
@@ -483,8 +483,8 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
             LOG.info(
                     "{}",
                     inService
-                            ? "the cluster is known from now on"
-                            : "the cluster's shards may come up, closed to clients");
+                            ? "stored the cluster's incarnation"
+                            : "allowed the cluster's shards to start, with client writes disabled");
         });
         if (submitted) {
             nextStartupNanos = nanos + RETRY_NANOS;
@@ -560,7 +560,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                 } catch (HttpClientException e) {
                     LOG.warn("{}: {}", description, e.getMessage());
                 } catch (RuntimeException e) {
-                    LOG.error("{}: a fault in the agent itself", description, e);
+                    LOG.error("{}: internal error in the agent", description, e);
                 } finally {
                     busy.set(false);
                 }

@@ -114,7 +114,7 @@ final class ElasticsearchOperations {
         }
         if (actions.isEmpty()) {
             if (writable) {
-                throw HttpClientException.rejected(404, "none of the aliases " + settings.aliases() + " is there");
+                throw HttpClientException.rejected(404, "none of the aliases " + settings.aliases() + " exists");
             }
             return;
         }
@@ -185,7 +185,7 @@ final class ElasticsearchOperations {
         }
         LOG.info("changed the cluster: {} {} {}", method, path, description);
         if (requireAck && !response.path("acknowledged").asBoolean()) {
-            throw HttpClientException.timeout("not every node has heard of " + method + " " + path + " in time");
+            throw HttpClientException.timeout("not every node acknowledged " + method + " " + path + " in time");
         }
     }
 
@@ -207,7 +207,7 @@ final class ElasticsearchOperations {
             }
             // The cluster has no elected node, or this node is hung.
             exitHandler.kill(
-                    node.process(), "its cluster must take no writes, and it can't be told so: node " + node.name());
+                    node.process(), "its cluster must be fenced, which is not possible through node " + node.name());
             return;
         }
         String problem = "";
@@ -260,7 +260,7 @@ final class ElasticsearchOperations {
             deadline = Math.max(minDeadline, System.nanoTime() + gracePeriod.remainingNanos());
         }
         probe.monitor().writability().throwIfFenced(problem);
-        exitHandler.kill(node.process(), "the cluster couldn't be told in time to take no writes: " + problem);
+        exitHandler.kill(node.process(), "the cluster could not be fenced in time: " + problem);
     }
 
     /** Fetches the current cluster state, since the last probe may predate the block that rejected the request. */
@@ -284,7 +284,7 @@ final class ElasticsearchOperations {
      */
     @Nullable
     Observation drain(long deadline) throws EngineException {
-        String operation = "refusing new writes";
+        String operation = "disabling writes";
         requireElected(operation);
         // A failed drain enables writes again.
         probe.monitor().writability().beginEnablingWrites();
@@ -297,11 +297,11 @@ final class ElasticsearchOperations {
                 setAliasesWritable(settings, client, true, System.nanoTime() + 1_000_000_000);
             } catch (HttpClientException rollbackFailure) {
                 throw new EngineException(
-                        operation + ": " + e.getMessage() + "; they couldn't be opened again: "
+                        operation + ": " + e.getMessage() + "; writes could not be enabled again: "
                                 + rollbackFailure.getMessage(),
                         e);
             }
-            throw new EngineException(operation + ": " + e.getMessage() + "; writes are open again", e);
+            throw new EngineException(operation + ": " + e.getMessage() + "; writes are enabled again", e);
         } finally {
             probe.monitor().writability().endEnablingWrites();
         }
@@ -326,7 +326,7 @@ final class ElasticsearchOperations {
         TreeSet<String> pending = inFlightWrites(deadline);
         while (!pending.isEmpty()) {
             if (System.nanoTime() - deadline >= 0) {
-                throw HttpClientException.timeout(pending.size() + " writes are still under way");
+                throw HttpClientException.timeout(pending.size() + " writes are still in flight");
             }
             LockSupport.parkNanos(POLL_NANOS);
             pending.retainAll(inFlightWrites(deadline));
@@ -342,7 +342,7 @@ final class ElasticsearchOperations {
                 "",
                 deadline);
         if (tasks.path("node_failures").size() > 0) {
-            throw HttpClientException.timeout("not every node says which writes are under way");
+            throw HttpClientException.timeout("not every node reported its in-flight writes");
         }
         TreeSet<String> ids = new TreeSet<>();
         for (JsonNode node : tasks.path("nodes")) {
@@ -352,20 +352,20 @@ final class ElasticsearchOperations {
     }
 
     void seal(long deadline) throws EngineException {
-        requireElected("ending what is under way");
+        requireElected("waiting for in-flight writes");
         ElasticsearchClusterState state = probe.cluster();
         if (state != null && state.readOnly()) {
             try {
                 awaitInFlightWrites(deadline);
             } catch (HttpClientException e) {
-                throw new EngineException("ending what is under way: " + e.getMessage(), e);
+                throw new EngineException("waiting for in-flight writes: " + e.getMessage(), e);
             }
         }
         probe.markSealed();
     }
 
     void promote(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
-        String operation = "opening writes";
+        String operation = "enabling writes";
         requireElected(operation);
         // Releasing the shards disables writes through the aliases, so it must come first.
         while (probe.shardsHeld()) {
@@ -384,7 +384,7 @@ final class ElasticsearchOperations {
             awaitApplied(request.targetPosition(), deadline);
             if (!leaseValid.getAsBoolean()) {
                 throw new EngineException(
-                        "writes stay closed: the permission of epoch " + request.epoch() + " has run out");
+                        "writes stay disabled: the lease for epoch " + request.epoch() + " has expired");
             }
             JsonNode aliases = probe.aliases();
             if (aliases == null) {
@@ -425,9 +425,9 @@ final class ElasticsearchOperations {
         writable.retainAll(settings.aliases());
         if (!writable.isEmpty()) {
             throw new EngineException(operation + ": " + ElasticsearchClusterState.READ_ONLY
-                    + " holds, and behind it the aliases " + writable
-                    + " are open: stop their clients, set " + ElasticsearchClusterState.READ_ONLY
-                    + " to null and is_write_index of these aliases to false by hand");
+                    + " is set, and the aliases " + writable
+                    + " are writable: stop their clients, then manually set " + ElasticsearchClusterState.READ_ONLY
+                    + " to null and is_write_index of these aliases to false");
         }
         put(settings, client, "/_cluster/settings", readOnlyBody(false), deadline);
     }
@@ -447,8 +447,8 @@ final class ElasticsearchOperations {
                 return;
             }
             if (System.nanoTime() - deadline >= 0) {
-                throw new EngineException("applying the stream up to " + missing + ": not reached in time (it is at '"
-                        + applied + "'); is the stream's consumer at work?");
+                throw new EngineException("applying the stream up to " + missing + ": timed out at position '" + applied
+                        + "'; check that the stream's consumer is running");
             }
             LockSupport.parkNanos(POLL_NANOS);
             applied = readApplied(deadline);
@@ -473,7 +473,7 @@ final class ElasticsearchOperations {
     }
 
     void follow(FollowRequest request, long deadline) throws EngineException {
-        String operation = "being fed by the stream";
+        String operation = "replicating from the stream";
         requireElected(operation);
         try {
             ElasticsearchClusterState state = probe.cluster();
@@ -491,8 +491,8 @@ final class ElasticsearchOperations {
     private void requireElected(String operation) throws EngineException {
         ElasticsearchProbe.NodeProcess node = probe.monitor().server();
         if (node == null || !probe.isElected()) {
-            throw new EngineException(operation + ": the cluster has elected another node than "
-                    + (node == null ? "the one at " + settings.address() : node.name()) + ", whose agent does it");
+            throw new EngineException(operation + ": only the elected node's agent can do this, and "
+                    + (node == null ? "the node at " + settings.address() : node.name()) + " is not elected");
         }
     }
 }

@@ -165,7 +165,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         CompletableFuture<Responses> future = Objects.requireNonNull(outstanding);
         Responses responses;
         try {
-            responses = JsonHttpClient.await(future, deadlineNanos, "a look at the cluster");
+            responses = JsonHttpClient.await(future, deadlineNanos, "the cluster probe");
         } catch (HttpClientException e) {
             if (e.kind() == HttpClientException.Kind.TIMEOUT && future.isCompletedExceptionally()) {
                 send();
@@ -249,8 +249,8 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 process.close();
                 throw ProbeException.rejected(
                         ServerState.UNKNOWN,
-                        "process " + pid + ", which the node names as its own, is not a JVM that listens at "
-                                + settings.address() + " (must be the node's: does it have process ids of its own?)");
+                        "process " + pid + ", which the node reports as its own, is not a JVM that listens at "
+                                + settings.address() + " (check whether the node runs in a separate PID namespace)");
             }
             monitor.attach(new NodeProcess(
                     process,
@@ -264,8 +264,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             housekeeper.stopComparison();
             exitHandler.processWatch(process);
         } catch (IOException e) {
-            throw ProbeException.rejected(
-                    ServerState.UNKNOWN, "the process of the node isn't known: " + e.getMessage());
+            throw ProbeException.rejected(ServerState.UNKNOWN, "cannot identify the node's process: " + e.getMessage());
         }
     }
 
@@ -332,7 +331,9 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             state = ServerState.STARTING;
             detail = !clusterState.otherWriteBlock().isEmpty()
                     ? detail(writeBlockProblem(clusterState))
-                    : primaries == 0 ? "its shards aren't there yet" : "its agent is making itself known";
+                    : primaries == 0
+                            ? "its shards have not started yet"
+                            : "its agent is storing the cluster's incarnation";
         } else {
             List<Problem> rejections = rejections(clusterState, servedIndices, writable);
             List<String> causes = new ArrayList<>(describeUnassigned(shardsOnHold ? 0 : missing));
@@ -350,7 +351,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             problems.add(Problem.warning(
                     ProblemCode.ES_SHARDS_NOT_STARTED,
                     "No primary shard is active, and the agent does not start them before the group is adopted.",
-                    "Name the primary with hactl promote, or raise " + ElasticsearchClusterState.INITIAL_RECOVERIES
+                    "Choose the primary with hactl promote, or raise " + ElasticsearchClusterState.INITIAL_RECOVERIES
                             + " with a transient cluster setting."));
         }
         monitor.recordWritable(writable);
@@ -378,7 +379,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         return shards == 0
                 ? List.of()
                 : List.of(shards + " primary shard(s) are unassigned" + details
-                        + " (GET _cluster/allocation/explain says why)");
+                        + " (see GET _cluster/allocation/explain)");
     }
 
     /** Formats a problem as the detail of the server's state. */
@@ -490,19 +491,19 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
 
     private ProbeException toProbeException(HttpClientException e) {
         if (e.kind() == HttpClientException.Kind.TIMEOUT) {
-            return ProbeException.timeout("the node at " + settings.address() + " hasn't answered yet");
+            return ProbeException.timeout("the node at " + settings.address() + " has not responded yet");
         }
         if (e.kind() == HttpClientException.Kind.CONNECTION_LOST) {
             boolean mayBeTls = settings.ca() == null && monitor.server() == null;
-            return ProbeException.connectionLost("can't connect to " + settings.address() + ": " + e.getMessage()
-                    + (mayBeTls ? " (where nodes speak HTTPS, ca-file is missing)" : ""));
+            return ProbeException.connectionLost("cannot connect to " + settings.address() + ": " + e.getMessage()
+                    + (mayBeTls ? " (if the nodes use HTTPS, ca-file is missing)" : ""));
         }
         return e.status() == 401 || e.status() == 403
                 ? ProbeException.loginRejected(
                         ServerState.UNKNOWN,
-                        "the node doesn't let the agent in as " + settings.user() + " (" + e.getMessage()
+                        "the node denies access to the agent as " + settings.user() + " (" + e.getMessage()
                                 + "): check user, password and privileges (docs/elasticsearch.md)")
-                : ProbeException.rejected(null, "the node answers with an error: " + e.getMessage());
+                : ProbeException.rejected(null, "the node returned an error: " + e.getMessage());
     }
 
     @Override

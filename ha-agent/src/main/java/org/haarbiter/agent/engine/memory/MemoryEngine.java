@@ -75,10 +75,10 @@ public final class MemoryEngine implements Engine {
                     monitor.attach(server.process());
                 }
                 if (server.state() == ServerState.DEAD) {
-                    throw ProbeException.notListening("nobody listens in memory");
+                    throw ProbeException.notListening("the in-memory server is not listening");
                 }
                 if (server.state() == ServerState.HUNG) {
-                    throw ProbeException.timeout("it is frozen in memory");
+                    throw ProbeException.timeout("the in-memory server is frozen");
                 }
                 return snapshot();
             } finally {
@@ -168,10 +168,10 @@ public final class MemoryEngine implements Engine {
         fleet.lock.lock();
         try {
             if (!fleet.await(() -> server.executed().covers(target), timeout.toMillis())) {
-                throw new EngineException("promotion: " + target.minus(server.executed()) + " wasn't applied in time");
+                throw new EngineException("promotion: " + target.minus(server.executed()) + " was not applied in time");
             }
             if (!leaseValid.getAsBoolean()) {
-                throw new EngineException("promotion: the permission to write ran out before writes could open");
+                throw new EngineException("promotion: the lease expired before writes could be enabled");
             }
             server.receiving = false;
             server.requiredAcks = request.requiredAcks();
@@ -207,8 +207,8 @@ public final class MemoryEngine implements Engine {
         fleet.lock.lock();
         try {
             if (server.requiredAcks != expectedAcks) {
-                throw new EngineException("commits wait for " + server.requiredAcks + " (must be " + expectedAcks
-                        + " still): somebody else has changed it");
+                throw new EngineException("required acks are " + server.requiredAcks + " (expected " + expectedAcks
+                        + "): the setting was changed outside the arbiter");
             }
             mutate(() -> server.requiredAcks = requiredAcks);
         } finally {
@@ -226,7 +226,8 @@ public final class MemoryEngine implements Engine {
         fleet.lock.lock();
         try {
             if (server.writable || (server.receiving && server.source() != null)) {
-                throw new EngineException(server.address() + " takes writes or receives (must be fenced and sealed)");
+                throw new EngineException(
+                        server.address() + " is writable or still receiving (must be fenced and sealed)");
             }
             positions = server.executed().minus(primary);
             for (MemoryServer.Transaction transaction : server.history()) {
@@ -253,7 +254,7 @@ public final class MemoryEngine implements Engine {
             Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
             return new ErrantTransactions(file, positions.toString(), errantTransactions.size(), Files.size(file));
         } catch (IOException e) {
-            throw new EngineException("saving the surplus transactions in " + directory + ": " + e, e);
+            throw new EngineException("exporting errant transactions to " + directory + ": " + e, e);
         }
     }
 
@@ -264,10 +265,11 @@ public final class MemoryEngine implements Engine {
         try {
             MemoryServer donorServer = fleet.serverAt(donor);
             if (donorServer == null || donorServer == server || donorServer.state() != ServerState.RUNNING) {
-                throw new EngineException("rebuilding from " + donor + ": it doesn't answer; the data is as before");
+                throw new EngineException(
+                        "rebuilding from " + donor + ": the donor does not respond; the data is unchanged");
             }
             if (server.writable) {
-                throw new EngineException(server.address() + " takes writes (must be fenced)");
+                throw new EngineException(server.address() + " is writable (must be fenced)");
             }
             server.cloneFrom(donorServer);
             progress.onProgress("copied", 1, 1);

@@ -60,7 +60,7 @@ final class AuthPlugins {
             }
             return digest.digest();
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("this Java has no " + algorithm, e);
+            throw new IllegalStateException("this JVM does not support " + algorithm, e);
         }
     }
 

@@ -176,7 +176,7 @@ final class BackupConnection implements AutoCloseable {
             // With a read timeout set, close() waits that long for the peer's final message.
             sslSocket.setSoTimeout(0);
             sslSocket.close();
-            throw new IOException("the other end isn't an agent of this group: " + problem);
+            throw new IOException("the peer is not an agent of this group: " + problem);
         }
     }
 
@@ -209,7 +209,7 @@ final class BackupConnection implements AutoCloseable {
         byte[] magic = new byte[MAGIC.length];
         in.readFully(magic);
         if (!Arrays.equals(magic, MAGIC)) {
-            throw new IOException("the other end isn't an agent that makes copies (check backup-port and tls)");
+            throw new IOException("the peer is not an agent's backup listener (check backup-port and tls)");
         }
         int formatVersion = in.readInt();
         byte[] nonce = new byte[NONCE_BYTES];
@@ -221,8 +221,8 @@ final class BackupConnection implements AutoCloseable {
         byte[] actual = new byte[expected.length];
         in.readFully(actual);
         if (!MessageDigest.isEqual(actual, expected)) {
-            throw new IOException("the other agent doesn't know the replication account's password, or is another"
-                    + " server's: all members of a group need the same replication-credentials-file");
+            throw new IOException("the peer agent has a different replication password or belongs to another"
+                    + " server: all members of a group need the same replication-credentials-file");
         }
     }
 
@@ -242,7 +242,7 @@ final class BackupConnection implements AutoCloseable {
             mac.update(recipientNonce);
             return mac.doFinal(donorNonce);
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this Java has no HmacSHA256", e);
+            throw new IllegalStateException("this JVM does not support HmacSHA256", e);
         }
     }
 
@@ -289,7 +289,8 @@ final class BackupConnection implements AutoCloseable {
         byte kind = in.readByte();
         int length = in.readInt();
         if (length < 0 || length > MAX_FRAME_BYTES) {
-            throw new IOException("a frame of " + length + " bytes (must be at most " + MAX_FRAME_BYTES + ")");
+            throw new IOException(
+                    "invalid frame length of " + length + " bytes (must be at most " + MAX_FRAME_BYTES + ")");
         }
         in.readFully(payload, 0, length);
         return new Frame(kind, length);

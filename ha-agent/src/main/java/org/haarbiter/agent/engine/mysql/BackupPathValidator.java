@@ -69,7 +69,7 @@ final class BackupPathValidator {
             case 'E', 'D' -> nameEnd;
             // Rename.
             case 'R' -> nameEnd + Integer.BYTES + (buffered < nameEnd + Integer.BYTES ? 0 : nameBytes(nameEnd));
-            default -> throw new IOException("the donor sent something else than a copy");
+            default -> throw new IOException("the donor sent data that is not a backup stream");
         };
         if (buffered == headerLength) {
             checkPath(NAME_OFFSET, nameEnd);
@@ -84,7 +84,8 @@ final class BackupPathValidator {
     private int nameBytes(int offset) throws IOException {
         int bytes = header.getInt(offset);
         if (bytes < 1 || bytes > MAX_NAME_BYTES) {
-            throw new IOException("the donor sent a name of " + bytes + " bytes (must be 1 to " + MAX_NAME_BYTES + ")");
+            throw new IOException(
+                    "the donor sent a file name of " + bytes + " bytes (must be 1 to " + MAX_NAME_BYTES + ")");
         }
         return bytes;
     }
@@ -92,7 +93,8 @@ final class BackupPathValidator {
     private void checkPath(int from, int to) throws IOException {
         String name = new String(header.array(), from, to - from, StandardCharsets.ISO_8859_1);
         if (!ALLOWED_PATH.matcher(name).matches()) {
-            throw new IOException("the donor sent a file that no copy has: '" + TextSanitizer.sanitize(name) + "'");
+            throw new IOException(
+                    "the donor sent a file that does not belong in a backup: '" + TextSanitizer.sanitize(name) + "'");
         }
     }
 }

@@ -96,7 +96,7 @@ final class BackupServer implements AutoCloseable {
             try {
                 connection.close();
             } catch (IOException e) {
-                LOG.debug("closing a copy's connection", e);
+                LOG.debug("closing a backup connection", e);
             }
         }
     }
@@ -174,8 +174,7 @@ final class BackupServer implements AutoCloseable {
                     client, settings.address(), settings.replication().password(), tls);
         } catch (IOException e) {
             long now = System.nanoTime();
-            String reason =
-                    now - startNanos >= CLIENT_TIMEOUT_NANOS ? "it took too long to say who it is" : e.toString();
+            String reason = now - startNanos >= CLIENT_TIMEOUT_NANOS ? "authentication timed out" : e.toString();
             limits.recordRejection(ConnectionLimits.Reason.PROTOCOL, address, reason, now);
             return;
         } finally {
@@ -183,8 +182,7 @@ final class BackupServer implements AutoCloseable {
         }
         try (BackupConnection connection = authenticated) {
             if (!transferSlot.tryAcquire(CLIENT_TIMEOUT_NANOS, TimeUnit.NANOSECONDS)) {
-                connection.send(
-                        BackupConnection.FAILED, "another member is getting a copy of this server (one at a time)");
+                connection.send(BackupConnection.FAILED, "this server is already sending a backup to another member");
                 return;
             }
             try {
@@ -193,7 +191,7 @@ final class BackupServer implements AutoCloseable {
                 transferSlot.release();
             }
         } catch (IOException e) {
-            LOG.warn("copying to {}: {}", address, e.toString());
+            LOG.warn("backup to {} failed: {}", address, e.toString());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -202,12 +200,12 @@ final class BackupServer implements AutoCloseable {
     private void runBackup(BackupConnection connection, String address) throws IOException {
         Transfer transfer = new Transfer(connection);
         current = transfer;
-        LOG.info("copying this server's data to {}", address);
+        LOG.info("sending a backup to {}", address);
         try {
             send(transfer);
-            LOG.info("the copy to {} is whole", address);
+            LOG.info("backup to {} is complete", address);
         } catch (EngineException | MysqlException e) {
-            LOG.warn("copying to {}: {}", address, e.getMessage());
+            LOG.warn("backup to {} failed: {}", address, e.getMessage());
             connection.send(BackupConnection.FAILED, String.valueOf(e.getMessage()));
         } finally {
             current = null;
@@ -216,7 +214,7 @@ final class BackupServer implements AutoCloseable {
     }
 
     private void send(Transfer transfer) throws EngineException, MysqlException, IOException {
-        rebuilds.requireCompleteData("copying this server's data");
+        rebuilds.requireCompleteData("backing up this server");
         Path program = rebuilds.tools().find("mariadb-backup");
         String binlogState;
         try (MysqlConnection session = rebuilds.local().openSession(System.nanoTime() + COMMAND_TIMEOUT_NANOS)) {
@@ -252,7 +250,7 @@ final class BackupServer implements AutoCloseable {
             int exitCode = ExternalTools.await(process, "mariadb-backup", System.nanoTime() + COMMAND_TIMEOUT_NANOS);
             if (exitCode != 0) {
                 throw new EngineException(
-                        "mariadb-backup ended with " + exitCode + ": " + ExternalTools.tail(errorLog));
+                        "mariadb-backup exited with code " + exitCode + ": " + ExternalTools.tail(errorLog));
             }
             transfer.send(BackupConnection.COMPLETE, chunk, 0);
         } finally {
@@ -286,8 +284,9 @@ final class BackupServer implements AutoCloseable {
         String password = settings.agent().password();
         char quote = password.indexOf('"') < 0 ? '"' : '\'';
         if (password.indexOf(quote) >= 0) {
-            throw new EngineException("the password of " + settings.agent().user()
-                    + " has both kinds of quotes in it, which an option file of MariaDB can't hold: choose another");
+            throw new EngineException(
+                    "the password of " + settings.agent().user()
+                            + " contains both single and double quotes, which a MariaDB option file cannot represent: change the password");
         }
         Files.deleteIfExists(file);
         Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
@@ -309,7 +308,7 @@ final class BackupServer implements AutoCloseable {
                     .mapToLong(file -> file.toFile().length())
                     .sum();
         } catch (UncheckedIOException e) {
-            throw new IOException("looking how large " + dataDirectory + " is: " + e.getMessage(), e);
+            throw new IOException("measuring the size of " + dataDirectory + ": " + e.getMessage(), e);
         }
     }
 
@@ -327,7 +326,7 @@ final class BackupServer implements AutoCloseable {
             }
             long startNanos = transfer.sendStartNanos;
             if (startNanos != 0 && System.nanoTime() - startNanos >= CLIENT_TIMEOUT_NANOS) {
-                LOG.warn("the recipient of a copy takes nothing any more: ending it");
+                LOG.warn("aborting the backup: the recipient has stopped reading");
                 transfer.terminate();
             }
         }
@@ -337,7 +336,7 @@ final class BackupServer implements AutoCloseable {
         try {
             client.close();
         } catch (IOException e) {
-            LOG.debug("closing a connection for copies", e);
+            LOG.debug("closing a backup connection", e);
         }
     }
 
@@ -350,7 +349,7 @@ final class BackupServer implements AutoCloseable {
                 server.close();
             }
         } catch (IOException e) {
-            LOG.debug("closing the port for copies", e);
+            LOG.debug("closing the backup listener", e);
         }
         LockSupport.unpark(acceptThread);
         LockSupport.unpark(watchdogThread);
@@ -365,7 +364,7 @@ final class BackupServer implements AutoCloseable {
             }
             watchdogThread.join(2_000);
             if (!executor.awaitTermination(2, TimeUnit.SECONDS)) {
-                LOG.warn("a copy that was under way hasn't ended yet");
+                LOG.warn("a running backup has not stopped yet");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -106,7 +106,8 @@ final class BlockedCloneResolver implements AutoCloseable {
             if (!cloning) {
                 releaseLock();
             } else if (!lockHeld) {
-                LOG.warn("a replica's copy can't end while commits wait for a replica: their clients are cut");
+                LOG.warn(
+                        "commits that wait for a semi-sync ack block a replica's rebuild: disconnecting their clients");
                 releaseCommits(connection, server, nowNanos + POLL_NANOS);
             }
         }
@@ -125,7 +126,7 @@ final class BlockedCloneResolver implements AutoCloseable {
             if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 throw e;
             }
-            LOG.warn("letting them go: {}; trying again", e.getMessage());
+            LOG.warn("cannot release the waiting commits: {}; retrying", e.getMessage());
         }
     }
 
@@ -180,7 +181,7 @@ final class BlockedCloneResolver implements AutoCloseable {
                 return true;
             }
             if (System.nanoTime() - deadline >= 0) {
-                throw MysqlException.timeout("the server hasn't begun to lock");
+                throw MysqlException.timeout("the server has not started to acquire the lock");
             }
             LockSupport.parkNanos(1_000_000);
         }

@@ -127,7 +127,7 @@ final class BlockedWriteResolver {
                     limit + Math.max(MIN_EXTRA_CONNECTIONS, baseLimit / 10),
                     Math.max(2 * baseLimit, baseLimit + MIN_EXTRA_CONNECTIONS));
             LOG.warn(
-                    "clients that wait leave no room for replicas to connect: max_connections is {}, was {}",
+                    "waiting clients leave no connections for replicas: raising max_connections to {} from {}",
                     raisedLimit,
                     limit);
             connection.run(server, "SET GLOBAL max_connections=" + raisedLimit, deadline);
@@ -135,7 +135,7 @@ final class BlockedWriteResolver {
         } else if (configuredLimit > 0
                 && !missingReplicas
                 && status.connections().open() * 10 < configuredLimit * 9) {
-            LOG.info("max_connections is {} again", configuredLimit);
+            LOG.info("restoring max_connections to {}", configuredLimit);
             connection.run(server, "SET GLOBAL max_connections=" + configuredLimit, deadline);
             configuredLimit = 0;
         }
@@ -166,7 +166,7 @@ final class BlockedWriteResolver {
             killSessions(oldSessions, connection, server, deadline);
             if (!oldSessions.isEmpty()) {
                 LOG.warn(
-                        "no write has come through since this server was promoted: {} sessions of before are cut, one of which"
+                        "no write has succeeded since the promotion: killed {} older sessions, one of which"
                                 + " may hold a lock",
                         oldSessions.size());
             }
@@ -233,7 +233,7 @@ final class BlockedWriteResolver {
                 if (e.kind() != MysqlException.Kind.REJECTED) {
                     throw e;
                 }
-                LOG.debug("session {} has ended by itself", session, e);
+                LOG.debug("session {} is already closed", session, e);
             }
         }
     }

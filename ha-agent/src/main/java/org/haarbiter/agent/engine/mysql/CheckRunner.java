@@ -98,7 +98,7 @@ final class CheckRunner implements AutoCloseable {
     private boolean run(String subject, boolean blocking, Check check) throws MysqlException {
         ServerProcess process = server;
         if (process == null) {
-            throw new IllegalStateException("begin() must be called before a check");
+            throw new IllegalStateException("startRound() must be called before a check");
         }
         long deadline = System.nanoTime() + timeoutNanos;
         connection.withSession(process, deadline, MysqlConnection::isReady);

@@ -109,7 +109,7 @@ final class ConfigChecker implements AutoCloseable {
                 throw e;
             }
             // The slow checks report a rejected login.
-            LOG.debug("judging the server's settings", e);
+            LOG.debug("checking the server's dynamic settings", e);
             return;
         }
         ProblemCollector found = frequentChecks.findings();

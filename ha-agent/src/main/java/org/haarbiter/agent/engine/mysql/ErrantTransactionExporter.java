@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Exports errant transactions from the binary logs to a file. The file is created atomically. */
 final class ErrantTransactionExporter {
-    private static final String OPERATION = "saving the surplus transactions";
+    private static final String OPERATION = "exporting the errant transactions";
     private static final FileAttribute<Set<PosixFilePermission>> DIRECTORY_PERMISSIONS =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
     private static final FileAttribute<Set<PosixFilePermission>> FILE_PERMISSIONS =
@@ -156,7 +156,7 @@ final class ErrantTransactionExporter {
                 List<String> command = new ArrayList<>(List.of(program.toString()));
                 command.addAll(List.of(HEADER_OPTIONS));
                 command.add(logs.get(i).toString());
-                ExternalTools.run(OPERATION + ": looking at " + logs.get(i), command, output, deadlineNanos);
+                ExternalTools.run(OPERATION + ": reading " + logs.get(i), command, output, deadlineNanos);
                 String previousGtids = selection.previousGtids(Files.readAllLines(output, StandardCharsets.ISO_8859_1));
                 if (previousGtids != null && selection.isDisjointFrom(previousGtids)) {
                     return logs.subList(i, logs.size());
@@ -204,7 +204,7 @@ final class ErrantTransactionExporter {
             byte[] hash = MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
             return HexFormat.of().formatHex(hash, 0, 6);
         } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("this Java has no SHA-256", e);
+            throw new IllegalStateException("this JVM does not support SHA-256", e);
         }
     }
 }

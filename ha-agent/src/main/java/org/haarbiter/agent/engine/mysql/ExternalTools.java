@@ -47,12 +47,12 @@ final class ExternalTools {
             if (!version.toLowerCase(Locale.ROOT).contains("mariadb")) {
                 return candidate;
             }
-            rejected.add(candidate + " says '" + version + "'");
+            rejected.add(candidate + " reports '" + version + "'");
         }
-        throw new EngineException("there is no " + name + " of " + dialect.productName() + " in "
+        throw new EngineException("cannot find " + name + " of " + dialect.productName() + " in "
                 + (directory == null ? "PATH" : directory + " or PATH")
                 + (rejected.isEmpty() ? "" : " (" + String.join("; ", rejected) + ")")
-                + ": install it beside the agent, or say in server.tools-directory where it is");
+                + ": install it on the agent's host, or set server.tools-directory");
     }
 
     private List<Path> candidates(String name) {
@@ -109,7 +109,8 @@ final class ExternalTools {
                     .start();
             int exitCode = await(process, operation + ": " + name, deadlineNanos);
             if (exitCode != 0) {
-                throw new EngineException(operation + ": " + name + " ended with " + exitCode + ": " + tail(errorLog));
+                throw new EngineException(
+                        operation + ": " + name + " exited with code " + exitCode + ": " + tail(errorLog));
             }
         } catch (IOException e) {
             throw new EngineException(operation + ": " + name + ": " + e.getMessage(), e);
@@ -136,7 +137,7 @@ final class ExternalTools {
                     .start();
             int exitCode = await(process, operation, deadlineNanos);
             if (exitCode != 0) {
-                throw new EngineException(operation + " ended with " + exitCode + ": " + tail(output));
+                throw new EngineException(operation + " exited with code " + exitCode + ": " + tail(output));
             }
         } catch (IOException e) {
             throw new EngineException(operation + ": " + e.getMessage(), e);
@@ -152,7 +153,7 @@ final class ExternalTools {
                 return process.exitValue();
             }
             process.destroyForcibly();
-            throw new EngineException(description + " didn't end in time");
+            throw new EngineException(description + " timed out");
         } catch (InterruptedException e) {
             process.destroyForcibly();
             Thread.currentThread().interrupt();
@@ -164,7 +165,7 @@ final class ExternalTools {
         try {
             return Files.createTempFile("ha-agent-" + purpose + "-", ".txt");
         } catch (IOException e) {
-            throw new EngineException("no temporary file can be made: " + e.getMessage(), e);
+            throw new EngineException("cannot create a temporary file: " + e.getMessage(), e);
         }
     }
 

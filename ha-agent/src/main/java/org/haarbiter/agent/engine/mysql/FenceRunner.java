@@ -153,7 +153,7 @@ final class FenceRunner implements AutoCloseable {
      * then fence the server again.
      */
     void requireLease(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
-        String operation = "ending an earlier fence's statement";
+        String operation = "killing a pending fence statement";
         for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
             if (connection.isPending()) {
                 commands.run(operation, "KILL QUERY " + connection.connectionId(), deadline);
@@ -166,8 +166,7 @@ final class FenceRunner implements AutoCloseable {
         }
         // Checked last: a fence that started meanwhile has revoked the lease.
         if (!leaseValid.getAsBoolean()) {
-            throw new EngineException(
-                    "writes stay closed: the permission of epoch " + request.epoch() + " has run out");
+            throw new EngineException("cannot enable writes: the lease for epoch " + request.epoch() + " has expired");
         }
     }
 

@@ -40,7 +40,8 @@ final class InitFileCheck {
                 problems.add(
                         Problem.warning(
                                 ProblemCode.STARTS_WRITABLE,
-                                "The server does not start fenced, because its init_file " + name + " opens it.",
+                                "The server does not start fenced, because its init_file " + name
+                                        + " undoes the fence.",
                                 "Remove the statements that set read_only or offline_mode, or that start replication, from the file."));
             }
         } catch (IOException e) {

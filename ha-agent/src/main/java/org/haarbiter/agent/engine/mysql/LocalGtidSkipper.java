@@ -65,10 +65,10 @@ final class LocalGtidSkipper {
                 return;
             }
         } catch (EngineException | IOException e) {
-            LOG.warn("looking what this replica has written itself: {}", e.getMessage());
+            LOG.warn("cannot inspect this replica's local transactions: {}", e.getMessage());
             return;
         }
-        LOG.warn("the applier stopped at this replica's own {}, which changed no data: it goes on", errant.key());
+        LOG.warn("restarting the applier: it stopped on local transactions ({}) that changed no data", errant.key());
         try {
             session.run("SET GLOBAL gtid_strict_mode=0;START SLAVE SQL_THREAD", deadline);
             long skipDeadline = System.nanoTime() + SKIP_TIMEOUT_NANOS;

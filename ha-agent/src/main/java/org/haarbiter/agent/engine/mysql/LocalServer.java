@@ -91,7 +91,7 @@ final class LocalServer {
         try {
             return locator.findByDataDirectory() > 0;
         } catch (IOException e) {
-            LOG.warn("looking whether the server runs: {}", e.toString());
+            LOG.warn("cannot check whether the server is running: {}", e.toString());
             return true;
         }
     }
@@ -101,10 +101,10 @@ final class LocalServer {
         ServerProcess current = monitor.server();
         if (current != null && current.pollExit() == null) {
             if (current.hasClosedInheritedListener()) {
-                throw new ConnectException("process " + current.pid() + " no longer listens at " + settings.socket());
+                throw new ConnectException("process " + current.pid() + " no longer listens on " + settings.socket());
             }
         } else if (locator.listensWithoutServer(current == null || current.hasFullyExited() ? -1 : current.pid())) {
-            throw new ConnectException("another process listens at " + settings.socket()
+            throw new ConnectException("another process listens on " + settings.socket()
                     + ", and no mysqld or mariadbd for it runs in the agent's pid namespace");
         }
         return MysqlConnection.connect(
@@ -126,7 +126,8 @@ final class LocalServer {
         int pid = locator.findByPidFile(pidFile);
         if (pid < 0) {
             throw new IOException("the server's process cannot be identified: " + settings.socket()
-                    + " was not created by a visible mysqld or mariadbd, and " + pidFile + " names none that works in "
+                    + " was not created by a visible mysqld or mariadbd, and " + pidFile
+                    + " does not identify one that uses "
                     + settings.dataDirectory()
                     + ". Check data-directory, and run the agent as the server's user and in its pid namespace");
         }
@@ -166,7 +167,7 @@ final class LocalServer {
     int resetOutgoing(int port, ServerProcess server) {
         int count = connectionReset.resetOutgoing(port, server);
         if (count > 0) {
-            LOG.info("changing the server: {} of its connections to port {} are reset", count, port);
+            LOG.info("reset {} connections from the server to port {}", count, port);
         }
         return count;
     }

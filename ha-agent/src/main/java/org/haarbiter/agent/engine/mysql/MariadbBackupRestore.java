@@ -79,8 +79,8 @@ final class MariadbBackupRestore {
         } catch (EngineException e) {
             // The remedy depends on how far the restore got.
             String outcome = rebuilds.marker().content() == null
-                    ? "; this server's data is as before"
-                    : "; this server's data isn't whole: ask for a rebuild again";
+                    ? "; this server's data is unchanged"
+                    : "; this server's data is incomplete: request another rebuild";
             throw new EngineException(e.getMessage() + outcome, e);
         }
     }
@@ -105,7 +105,9 @@ final class MariadbBackupRestore {
             boolean hasSpaceForBoth =
                     Files.getFileStore(dataDirectory).getUsableSpace() >= header.bytes / 10 * 11 + RESERVE_BYTES;
             if (!hasSpaceForBoth) {
-                LOG.warn("{}: no room for a second copy beside the data: they are deleted first", operation);
+                LOG.warn(
+                        "{}: not enough disk space for both the backup and the old data: deleting the old data first",
+                        operation);
                 rebuilds.marker().write(donor, "");
                 stopServer(stopCommand);
                 directory.clear();
@@ -120,10 +122,9 @@ final class MariadbBackupRestore {
                             "-C",
                             directory.incoming().toString())));
         } catch (EOFException e) {
-            throw failure("the donor's agent has ended the connection", e);
+            throw failure("the donor's agent closed the connection", e);
         } catch (IOException e) {
-            throw failure(
-                    "the agent beside the donor, port " + settings.rebuild().backupPort() + ": " + e, e);
+            throw failure("the donor's agent on port " + settings.rebuild().backupPort() + ": " + e, e);
         }
         try {
             progress.onProgress("PREPARE", header.bytes, header.bytes);
@@ -141,7 +142,7 @@ final class MariadbBackupRestore {
         try {
             directory.cleanUp();
         } catch (EngineException e) {
-            LOG.warn("what the server held before takes up room in {}: {}", directory.oldData(), e.getMessage());
+            LOG.warn("cannot delete the old data in {}: {}", directory.oldData(), e.getMessage());
         }
     }
 
@@ -156,7 +157,7 @@ final class MariadbBackupRestore {
                     tls,
                     tlsSettings != null && tlsSettings.verifyHost());
         } catch (IOException e) {
-            throw failure("the agent beside the donor, " + donor.host() + " port " + port + ": " + e, e);
+            throw failure("cannot connect to the donor's agent at " + donor.host() + " port " + port + ": " + e, e);
         }
     }
 
@@ -172,13 +173,13 @@ final class MariadbBackupRestore {
                             + "'innodb_log_group_home_dir','innodb_undo_directory')",
                     statementDeadline());
             if (results.get(0).text(0, 0).equals("0")) {
-                throw new EngineException(operation + ": the server takes writes (must be fenced)");
+                throw new EngineException(operation + ": the server is writable (must be fenced)");
             }
             for (int i = 0; i < results.get(1).size(); i++) {
                 String path = results.get(1).text(i, 1);
                 if (!path.isEmpty() && !dataDirectory.resolve(path).normalize().equals(dataDirectory.normalize())) {
                     throw new EngineException(operation + ": " + results.get(1).text(i, 0) + " is " + path
-                            + " (must be the data directory " + dataDirectory + "): restore it by hand");
+                            + " (must be the data directory " + dataDirectory + "): restore the server manually");
                 }
             }
             session.run("SET GLOBAL read_only=1", statementDeadline());
@@ -202,11 +203,12 @@ final class MariadbBackupRestore {
                     case BackupConnection.BINLOG_STATE -> {
                         return new BackupHeader(bytes, text);
                     }
-                    case BackupConnection.FAILED -> throw new IOException("it refuses: " + text);
-                    default -> throw new IOException("it sent a frame of kind " + frame.kind() + " too early");
+                    case BackupConnection.FAILED -> throw new IOException("the donor rejected the request: " + text);
+                    default ->
+                        throw new IOException("unexpected frame of type " + frame.kind() + " before the backup header");
                 }
             }
-            throw new IOException("it didn't begin in time");
+            throw new IOException("timed out waiting for the backup to start");
         }
     }
 
@@ -223,16 +225,16 @@ final class MariadbBackupRestore {
                 pump(connection, header, out);
             } catch (IOException e) {
                 if (timer.hasExpired()) {
-                    throw new IOException("it took longer than allowed", e);
+                    throw new IOException("the backup timed out", e);
                 }
                 if (!extractor.isAlive() && extractor.exitValue() != 0) {
-                    throw new IOException("mbstream ended: " + ExternalTools.tail(errorLog), e);
+                    throw new IOException("mbstream exited: " + ExternalTools.tail(errorLog), e);
                 }
                 throw e;
             }
             int exitCode = ExternalTools.await(extractor, operation + ": mbstream", deadline);
             if (exitCode != 0) {
-                throw new IOException("mbstream ended with " + exitCode + ": " + ExternalTools.tail(errorLog));
+                throw new IOException("mbstream exited with code " + exitCode + ": " + ExternalTools.tail(errorLog));
             }
         } finally {
             extractor.destroyForcibly();
@@ -260,8 +262,8 @@ final class MariadbBackupRestore {
                     return;
                 }
                 case BackupConnection.FAILED ->
-                    throw new IOException("the donor: " + BackupConnection.text(payload, frame));
-                default -> throw new IOException("a frame of kind " + frame.kind());
+                    throw new IOException("the donor failed: " + BackupConnection.text(payload, frame));
+                default -> throw new IOException("unexpected frame of type " + frame.kind());
             }
             long now = System.nanoTime();
             if (now - reportedNanos >= PROGRESS_INTERVAL_NANOS
@@ -288,7 +290,7 @@ final class MariadbBackupRestore {
                                 connection.close();
                             }
                         } catch (InterruptedException | IOException e) {
-                            LOG.warn("ending a copy that took too long", e);
+                            LOG.warn("cannot abort a backup that timed out", e);
                         }
                     },
                     "copy-deadline");
@@ -322,7 +324,7 @@ final class MariadbBackupRestore {
         String[] columns = text.strip().split("\t", -1);
         if (columns.length < 3 || columns[2].isBlank()) {
             throw new EngineException(
-                    operation + ": the copy doesn't say its GTID position, so the donor has never written one");
+                    operation + ": the backup has no GTID position, so the donor has never written a GTID");
         }
         return columns[2].strip();
     }
@@ -336,7 +338,7 @@ final class MariadbBackupRestore {
         long stopDeadline = Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS);
         while (local.isRunning()) {
             if (System.nanoTime() - stopDeadline >= 0) {
-                throw new EngineException(operation + ": the server still runs after server.stop-command");
+                throw new EngineException(operation + ": the server is still running after server.stop-command");
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
@@ -360,12 +362,12 @@ final class MariadbBackupRestore {
                     throw rebuilds.commands().failure(operation, e);
                 }
                 // Its supervisor restarts it.
-                LOG.warn("{}: the server ended while it was given the copy's position", operation);
+                LOG.warn("{}: the server exited while the backup's position was being set", operation);
             }
         }
         rebuilds.marker().remove();
         rebuilds.unmanagedChannels().onLostInRebuild(unmanagedChannels);
-        LOG.info("{}: done: it holds {}", operation, mergedState);
+        LOG.info("{}: completed at position {}", operation, mergedState);
     }
 
     private MysqlConnection awaitServer(Path oldDataDirectory) throws EngineException {
@@ -375,10 +377,10 @@ final class MariadbBackupRestore {
             } catch (MysqlException e) {
                 if (System.nanoTime() - deadline >= 0) {
                     throw new EngineException(
-                            operation + ": the server doesn't answer after it was started with the copy ("
+                            operation + ": the server does not respond after starting with the restored data ("
                                     + e.getMessage()
-                                    + "): its own log says why; what it held before is in " + oldDataDirectory
-                                    + ", and the next rebuild deletes it",
+                                    + "): check its error log; the old data is in " + oldDataDirectory
+                                    + " until the next rebuild deletes it",
                             e);
                 }
                 LockSupport.parkNanos(POLL_NANOS);

@@ -65,7 +65,7 @@ final class MariadbDataDirectory {
                             "--clear-groups",
                             "--");
         } catch (IOException e) {
-            throw new EngineException(operation + ": looking whose " + data + " is: " + e, e);
+            throw new EngineException(operation + ": cannot determine the owner of " + data + ": " + e, e);
         }
     }
 

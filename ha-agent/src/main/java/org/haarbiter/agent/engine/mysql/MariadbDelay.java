@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
  */
 final class MariadbDelay {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);
-    private static final String OPERATION = "taking off the replica's delay";
+    private static final String OPERATION = "removing the replication delay";
 
     /** Stops the receiver thread, even if its source does not respond. */
     @FunctionalInterface

@@ -279,19 +279,19 @@ public final class MariadbEngine extends SqlEngine {
         }
         long start = System.nanoTime();
         ResumableQuery readOnlyQuery = new ResumableQuery("SET GLOBAL read_only=1");
-        boolean readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
+        boolean readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, start + QUERY_WAIT_NANOS);
         // Disconnect clients that wait for an ack first: the next step releases their commits, and they must not see a
         // success.
         int resetCount = local.resetConnections();
         killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
         if (!readOnly) {
-            readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
+            readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
         }
         while (!readOnly && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
             // Setting read_only waits for running client statements, and some clients may still be connected.
             long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
             killClientSessions(target, stepDeadline);
-            readOnly = fences.attempt("refusing writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
+            readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
             if (!readOnly) {
                 // A server with a full listen queue refuses connections immediately; avoid a busy loop.
                 LockSupport.parkNanos(Math.min(stepDeadline - System.nanoTime(), gracePeriod.remainingNanos()));
@@ -311,12 +311,12 @@ public final class MariadbEngine extends SqlEngine {
             return;
         }
         fences.killUnlessFenced(
-                target, "it didn't become read-only within " + (System.nanoTime() - start) / 1_000_000 + " ms");
+                target, "it did not become read-only within " + (System.nanoTime() - start) / 1_000_000 + " ms");
     }
 
     private void killClientSessions(ServerProcess target, long deadline) {
         List<QueryResult> sessions = fences.queryOrNull(
-                "looking who is connected",
+                "listing client sessions",
                 target,
                 "SELECT DISTINCT USER FROM" + SqlDialect.MARIADB_CLIENT_SESSIONS,
                 deadline);
@@ -333,7 +333,7 @@ public final class MariadbEngine extends SqlEngine {
                     && !user.equals("unauthenticated user")
                     && !user.isEmpty()) {
                 fences.attempt(
-                        "cutting the clients of " + user,
+                        "killing the sessions of " + user,
                         false,
                         target,
                         "KILL USER " + SqlLiterals.quote(user),
@@ -359,7 +359,7 @@ public final class MariadbEngine extends SqlEngine {
 
     @Override
     public @Nullable Observation seal(Duration timeout) throws EngineException {
-        String operation = "cutting replication's input";
+        String operation = "stopping the receiver thread";
         rebuilds.requireDataAllowingLogReset(operation);
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerProcess server = local.process();
@@ -380,14 +380,14 @@ public final class MariadbEngine extends SqlEngine {
      * discard the received transactions, including acknowledged ones.
      */
     private boolean resumeRelayLog(ServerProcess server, Position applied, long deadline) throws EngineException {
-        String operation = "looking what was received";
+        String operation = "reading the received position";
         QueryResult status =
                 commands.run(operation, "SHOW SLAVE STATUS", deadline).get(0);
         if (status.isEmpty() || applied.covers(parse(status.text(0, "Gtid_IO_Pos")))) {
             return false;
         }
         // Later events go into a new relay log, as after a restart.
-        commands.run("ending the relay log", "FLUSH RELAY LOGS", deadline);
+        commands.run("rotating the relay log", "FLUSH RELAY LOGS", deadline);
         relayRecovery.resume(commands, server.instance(), status, deadline);
         return true;
     }
@@ -455,7 +455,7 @@ public final class MariadbEngine extends SqlEngine {
         }
         for (int i = 0; i < threads.size(); i++) {
             fences.queryOrNull(
-                    "ending the thread that receives",
+                    "killing the receiver thread",
                     local.process(),
                     "KILL " + threads.text(i, 0),
                     System.nanoTime() + QUERY_WAIT_NANOS);
@@ -478,7 +478,7 @@ public final class MariadbEngine extends SqlEngine {
         boolean replicasAttached = hasEnoughSyncReplicas(status, request);
         if (!replicasAttached || !observer.hasApplied(request.targetPosition())) {
             List<QueryResult> positions = commands.run(
-                    "starting a binary log",
+                    "rotating the binary log",
                     (replicasAttached ? "DO 0" : NEW_BINARY_LOG) + ";" + POSITIONS_SQL,
                     deadline);
             awaitApplied(positions.get(1), request.targetPosition(), new ApplierStallDetector(), deadline);
@@ -491,12 +491,12 @@ public final class MariadbEngine extends SqlEngine {
         // that commit would wait forever for an ack. Require acks before enabling writes, so that no commit succeeds
         // without them.
         commands.run(
-                "requiring " + request.requiredAcks() + " acknowledgements",
+                "setting required acks to " + request.requiredAcks(),
                 (status == null || status.source() != null ? "STOP SLAVE;" : "")
                         + requiredAcksSql(request.requiredAcks()),
                 deadline);
         fences.requireLease(request, leaseValid, deadline);
-        commands.run("opening writes", ALLOW_WRITES, deadline);
+        commands.run("enabling writes", ALLOW_WRITES, deadline);
     }
 
     /**
@@ -506,7 +506,7 @@ public final class MariadbEngine extends SqlEngine {
      */
     private void enableWritesThenStop(PromoteRequest request, BooleanSupplier leaseValid, long deadline)
             throws EngineException {
-        String operation = "opening writes";
+        String operation = "enabling writes";
         fences.requireLease(request, leaseValid, deadline);
         try {
             commands.tryRun(
@@ -522,7 +522,7 @@ public final class MariadbEngine extends SqlEngine {
         // The usual cause is an unresponsive source.
         stopReceiver(operation, deadline);
         if (!parseProbe(commands.run(operation, probeSql(), deadline).get(0)).writable()) {
-            throw new EngineException(operation + ": the server hasn't opened them");
+            throw new EngineException(operation + ": the server is still read-only");
         }
     }
 
@@ -544,14 +544,14 @@ public final class MariadbEngine extends SqlEngine {
             stuckAt = "";
             return applied;
         } catch (EngineException e) {
-            QueryResult latest = commands.run("looking how far it came", POSITIONS_SQL, deadline)
+            QueryResult latest = commands.run("reading the applied position", POSITIONS_SQL, deadline)
                     .get(0);
             String progress = latest.text(0, 0) + " of " + target;
             if (!progress.equals(stuckAt)) {
                 stuckAt = progress;
                 throw e;
             }
-            LOG.warn("{}; the rest is dropped, since its source sends it again", e.getMessage());
+            LOG.warn("{}; discarding the remainder, which the source will resend", e.getMessage());
             return latest;
         }
     }
@@ -578,7 +578,7 @@ public final class MariadbEngine extends SqlEngine {
             }
             long remainingMillis = (deadline - System.nanoTime()) / 1_000_000;
             if (remainingMillis <= 0) {
-                throw new EngineException(operation + ": not reached in time; applied so far: " + positions.text(0, 0));
+                throw new EngineException(operation + ": timed out; applied so far: " + positions.text(0, 0));
             }
             if (polled) {
                 ReplicaStatus status = observer.queryReplication(operation, deadline);
@@ -595,7 +595,7 @@ public final class MariadbEngine extends SqlEngine {
                     delayRemoved = true;
                 } else if (status.source() != null && !status.applierRunning()) {
                     throw new EngineException(operation
-                            + ": the applier is stopped, and with it what was received is lost; applied so far: "
+                            + ": the applier thread is stopped, so the relay log is lost; applied so far: "
                             + positions.text(0, 0));
                 }
                 if (stallDetector != null && stallDetector.isStalled(positions.text(0, 0), System.nanoTime())) {
@@ -616,8 +616,8 @@ public final class MariadbEngine extends SqlEngine {
 
     private static void requireAtMostOne(int requiredAcks) throws EngineException {
         if (requiredAcks > 1) {
-            throw new EngineException("requiring " + requiredAcks
-                    + " acknowledgements: MariaDB can wait for one at most: lower the group's acknowledgers to 1");
+            throw new EngineException("setting required acks to " + requiredAcks
+                    + ": MariaDB supports at most one: lower the group's required acks to 1");
         }
     }
 
@@ -634,7 +634,7 @@ public final class MariadbEngine extends SqlEngine {
     public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
         requireAtMostOne(requiredAcks);
         long deadline = System.nanoTime() + timeout.toNanos();
-        String operation = "requiring " + requiredAcks + " acknowledgements";
+        String operation = "setting required acks to " + requiredAcks;
         verifyRequiredAcks(operation, expectedAcks, deadline);
         commands.run(operation, requiredAcksSql(requiredAcks), deadline);
         stallResolver.onRequiredAcksSet();
@@ -643,7 +643,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public void finishPromotion(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        String operation = "forgetting the old source";
+        String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
         if (status.source() != null) {
             commands.run(operation, "STOP SLAVE; RESET SLAVE ALL", deadline);
@@ -658,12 +658,12 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public void follow(FollowRequest request, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        String operation = "following " + request.source();
+        String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
         evictor.awaitPendingStatement(operation, deadline);
         recoverRelayLog(local.process(), deadline);
         List<QueryResult> results = commands.run(
-                operation + ": refusing writes",
+                operation + ": disabling writes",
                 "SET GLOBAL read_only=1;" + POSITIONS_SQL + ";" + observer.fullProbeSql(),
                 deadline);
         ReplicaStatus status = observer.updateReplication(results, 2);
@@ -688,7 +688,7 @@ public final class MariadbEngine extends SqlEngine {
             }
             // The server was killed while deleting its relay logs, and rejects every replication statement except RESET
             // SLAVE ALL. The logs are unreadable anyway, so it resumes from its applied position.
-            LOG.warn("{}: {}; its replication settings are made anew", operation, cause.getMessage());
+            LOG.warn("{}: {}; recreating the replication settings", operation, cause.getMessage());
             commands.run(operation, "RESET SLAVE ALL", deadline);
             List<QueryResult> refreshed =
                     commands.run(operation, POSITIONS_SQL + ";" + observer.fullProbeSql(), deadline);
@@ -714,7 +714,7 @@ public final class MariadbEngine extends SqlEngine {
      */
     private void recoverRelayLog(ServerProcess server, long deadline) throws EngineException {
         if (!relayRecovery.isRecovered(server.instance())) {
-            QueryResult positions = commands.run("looking what is applied", POSITIONS_SQL, deadline)
+            QueryResult positions = commands.run("reading the applied position", POSITIONS_SQL, deadline)
                     .get(0);
             relayRecovery.recover(
                     commands,
@@ -771,7 +771,7 @@ public final class MariadbEngine extends SqlEngine {
                     throw e;
                 }
                 // Keeping the received transactions matters more than the retry interval.
-                LOG.warn("{}: after a break it goes on trying once in a long while: {}", operation, e.getMessage());
+                LOG.warn("{}: keeping the long reconnect interval: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else if (sameSource) {
@@ -794,7 +794,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadline) throws EngineException {
-        String operation = "saving the surplus transactions";
+        String operation = "exporting the errant transactions";
         MariadbGtidSet primary = parse(primaryPosition);
         if (!probe.applied().covers(status.received()) && !primary.covers(status.received())) {
             throw new EngineException(operation + ": " + status.received().minus(probe.applied())

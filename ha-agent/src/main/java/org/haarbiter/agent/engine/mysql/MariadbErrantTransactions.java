@@ -182,8 +182,8 @@ final class MariadbErrantTransactions implements ErrantTransactionExporter.Selec
                 if (first == null
                         || last == null
                         || !last.equals(entry.getValue().toString())) {
-                    throw new EngineException("saving the surplus transactions " + key()
-                            + ": the binary logs hold domain " + domain + " only up to " + last);
+                    throw new EngineException("exporting the errant transactions " + key()
+                            + ": the binary logs contain domain " + domain + " only up to " + last);
                 }
                 positions.add(first + ".." + last);
             }

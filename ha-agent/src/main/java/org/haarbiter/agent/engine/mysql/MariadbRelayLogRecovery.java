@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 final class MariadbRelayLogRecovery {
     private static final Logger LOG = LoggerFactory.getLogger(MariadbRelayLogRecovery.class);
-    private static final String OPERATION = "applying what was received before the restart";
+    private static final String OPERATION = "applying the relay logs from before the restart";
     private static final MariadbGtidSet EMPTY = parse("");
 
     /** Relay logs larger than this are read only from where the applier stopped: reading a whole log takes too long. */
@@ -144,7 +144,7 @@ final class MariadbRelayLogRecovery {
                     throw commands.failure(OPERATION, e);
                 }
                 // For example, a log that ends in the middle of an event.
-                LOG.warn("{}: the relay logs can't be read ({})", OPERATION, e.getMessage());
+                LOG.warn("{}: cannot read the relay logs ({})", OPERATION, e.getMessage());
             }
         }
         instance = serverInstance;

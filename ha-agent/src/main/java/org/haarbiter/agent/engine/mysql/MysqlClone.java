@@ -131,7 +131,7 @@ final class MysqlClone {
                 writeMarker(lastClone.beginTime());
                 runClone(session);
             } else {
-                LOG.info("{}: the copy was completed before", operation);
+                LOG.info("{}: the clone has already completed", operation);
             }
         } catch (MysqlException e) {
             throw rebuilds.commands().failure(operation, e);
@@ -149,11 +149,11 @@ final class MysqlClone {
                         + "SHOW GLOBAL VARIABLES LIKE 'rpl_semi_sync_source_enabled'",
                 statementDeadline());
         if (results.get(0).text(0, 0).equals("0") && results.get(0).text(0, 1).equals("0")) {
-            throw new EngineException(operation + ": the server takes writes (must be fenced)");
+            throw new EngineException(operation + ": the server is writable (must be fenced)");
         }
         if (results.get(1).isEmpty() || !results.get(1).text(0, 0).equals("ACTIVE")) {
             throw new EngineException(
-                    operation + ": the clone plugin isn't loaded: write plugin_load_add=mysql_clone.so into the"
+                    operation + ": the clone plugin is not loaded: add plugin_load_add=mysql_clone.so to the"
                             + " configuration file, on the donor too, and run: INSTALL PLUGIN clone SONAME 'mysql_clone.so'");
         }
         session.run("SET GLOBAL offline_mode=1; SET GLOBAL super_read_only=1", statementDeadline());
@@ -174,7 +174,7 @@ final class MysqlClone {
             rebuilds.marker().write(donor, previousBeginTime);
         } catch (IOException e) {
             throw new EngineException(
-                    operation + ": nothing was changed: the state directory can't be written: " + e.getMessage(), e);
+                    operation + ": nothing was changed: cannot write to the state directory: " + e.getMessage(), e);
         }
     }
 
@@ -185,7 +185,7 @@ final class MysqlClone {
                 + SqlLiterals.quote(settings.replication().user()) + "@"
                 + SqlLiterals.quote(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "
                 + SqlLiterals.quote(settings.replication().password()) + sslClause;
-        LOG.warn("{}: all data of this server is dropped now", operation);
+        LOG.warn("{}: dropping all data on this server", operation);
         for (UnmanagedChannels.Channel channel : unmanagedChannels) {
             session.run("STOP REPLICA FOR CHANNEL " + SqlLiterals.quote(channel.name()), deadline);
         }
@@ -220,10 +220,10 @@ final class MysqlClone {
             }
             if (now - lastProgressNanos >= STALL_TIMEOUT_NANOS) {
                 throw abort(
-                        session, "nothing has come from the donor for " + STALL_TIMEOUT_NANOS / 1_000_000_000 + " s");
+                        session, "no data received from the donor for " + STALL_TIMEOUT_NANOS / 1_000_000_000 + " s");
             }
             if (now - deadline >= 0) {
-                throw abort(session, "it took longer than allowed");
+                throw abort(session, "the clone timed out");
             }
         }
     }
@@ -249,13 +249,13 @@ final class MysqlClone {
             }
             return new Stage(name, doneBytes, totalBytes == 0 ? -1 : totalBytes);
         } catch (MysqlException e) {
-            LOG.debug("{}: looking how far it is", operation, e);
+            LOG.debug("{}: reading the clone progress", operation, e);
             return null;
         }
     }
 
     private EngineException abort(MysqlConnection session, String reason) {
-        LOG.warn("{}: {}: ending it", operation, reason);
+        LOG.warn("{}: {}: aborting the clone", operation, reason);
         try (MysqlConnection killSession = local.openSession(statementDeadline())) {
             killSession.run("KILL QUERY " + session.connectionId(), statementDeadline());
             session.await(System.nanoTime() + KILL_TIMEOUT_NANOS);
@@ -264,11 +264,11 @@ final class MysqlClone {
             return switch (e.kind()) {
                 case REJECTED -> handleFailure(reason);
                 case CONNECTION_LOST ->
-                    new EngineException(
-                            operation + ": " + reason + "; and the server has ended: ask for a rebuild again");
+                    new EngineException(operation + ": " + reason + "; the server has exited: request another rebuild");
                 case TIMEOUT ->
-                    new EngineException(operation + ": " + reason
-                            + "; and the statement doesn't end: restart the server, then ask" + " for a rebuild again");
+                    new EngineException(
+                            operation + ": " + reason
+                                    + "; the CLONE statement cannot be killed: restart the server, then request another rebuild");
             };
         }
     }
@@ -289,12 +289,13 @@ final class MysqlClone {
                     session.run("START REPLICA FOR CHANNEL " + SqlLiterals.quote(channel.name()), statementDeadline());
                 }
                 rebuilds.marker().remove();
-                return new EngineException(operation + ": " + reason + "; this server's data is as before");
+                return new EngineException(operation + ": " + reason + "; this server's data is unchanged");
             }
         } catch (MysqlException | IOException e) {
-            LOG.warn("{}: looking what has become of the server", operation, e);
+            LOG.warn("{}: cannot determine the server's state after the failed clone", operation, e);
         }
-        return new EngineException(operation + ": " + reason + "; this server's data is gone: ask for a rebuild again");
+        return new EngineException(
+                operation + ": " + reason + "; this server's data was dropped: request another rebuild");
     }
 
     /** Waits for the server to restart, and leaves it fenced and without a source. */
@@ -304,8 +305,8 @@ final class MysqlClone {
             Status status = readStatus(session);
             RebuildMarker.Content marker = rebuilds.marker().content();
             if (marker == null || !status.completedSince(marker.previousCloneId())) {
-                throw new EngineException(operation + ": the server is back, and its clone is " + status.state() + " ("
-                        + status.error() + "): ask for a rebuild again");
+                throw new EngineException(operation + ": the server has restarted, but its clone state is "
+                        + status.state() + " (" + status.error() + "): request another rebuild");
             }
             session.run("SET GLOBAL super_read_only=1; SET GLOBAL offline_mode=1", statementDeadline());
             replication.resetAllChannels(session, statementDeadline());
@@ -313,21 +314,23 @@ final class MysqlClone {
                     .get(0);
             if (!identity.text(0, 0).equals(uuid)) {
                 throw new EngineException(
-                        operation + ": the server calls itself " + identity.text(0, 0) + " now (must be " + uuid + ")");
+                        operation + ": server_uuid has changed to " + identity.text(0, 0) + " (must be " + uuid + ")");
             }
             MysqlGtidSet executed = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse(identity.text(0, 1));
             if (!executed.covers(PositionKind.MYSQL_GTID.parse(status.gtids()))) {
-                throw new EngineException(operation + ": the server holds " + executed + " (must be all of the copy, "
-                        + status.gtids() + "): ask for a rebuild again");
+                throw new EngineException(operation + ": gtid_executed is " + executed
+                        + " (must include the cloned GTIDs " + status.gtids() + "): request another rebuild");
             }
             rebuilds.marker().remove();
             rebuilds.unmanagedChannels().onLostInRebuild(unmanagedChannels);
-            LOG.info("{}: done: it holds {}", operation, executed);
+            LOG.info("{}: completed at position {}", operation, executed);
         } catch (MysqlException e) {
             throw rebuilds.commands().failure(operation, e);
         } catch (IOException e) {
             throw new EngineException(
-                    operation + ": the copy is whole, but the state directory can't be written: " + e.getMessage(), e);
+                    operation + ": the clone is complete, but the agent cannot write to the state directory: "
+                            + e.getMessage(),
+                    e);
         }
     }
 
@@ -340,7 +343,7 @@ final class MysqlClone {
     private MysqlConnection awaitRestart(int oldPid) throws EngineException {
         long downSinceNanos = 0;
         boolean startRequested = false;
-        String lastError = "it hasn't ended";
+        String lastError = "the old process is still running";
         while (System.nanoTime() - deadline < 0) {
             try {
                 MysqlConnection session = connect();
@@ -367,16 +370,15 @@ final class MysqlClone {
             }
             LockSupport.parkNanos(POLL_NANOS / 5);
         }
-        throw new EngineException(
-                operation + ": the server has ended itself after the copy and isn't back (" + lastError
-                        + "): start it, or have systemd or server.start-command do so; then ask for a rebuild again, which"
-                        + " recognises the copy");
+        throw new EngineException(operation + ": the server has not restarted after the clone (" + lastError
+                + "): start it manually, or with systemd or server.start-command; then request another rebuild, which"
+                + " reuses the clone");
     }
 
     private void startServer() throws EngineException {
         String command = settings.rebuild().startCommand();
         if (command == null) {
-            LOG.warn("{}: nobody starts the server, and there is no server.start-command", operation);
+            LOG.warn("{}: no supervisor has restarted the server, and server.start-command is not set", operation);
         } else {
             ExternalTools.runShell(operation + ": server.start-command", command, deadline);
         }

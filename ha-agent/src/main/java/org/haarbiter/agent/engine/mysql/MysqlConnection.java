@@ -165,12 +165,12 @@ final class MysqlConnection implements AutoCloseable {
 
     /** The exception for a malformed response: the peer may be another program, or malicious. */
     private static MysqlException malformedResponse(RuntimeException e) {
-        return MysqlException.connectionLost("the server's answer can't be read: " + e);
+        return MysqlException.connectionLost("malformed response from the server: " + e);
     }
 
     private void handleGreeting(byte[] packet) throws MysqlException {
         if (packet[0] != 10) {
-            throw MysqlException.connectionLost("the server greets with protocol " + packet[0] + " (must be 10)");
+            throw MysqlException.connectionLost("the server uses protocol version " + packet[0] + " (must be 10)");
         }
         int offset = 1;
         while (packet[offset] != 0) {
@@ -213,7 +213,7 @@ final class MysqlConnection implements AutoCloseable {
                 throw MysqlException.rejected(
                         UNKNOWN_PLUGIN,
                         "account " + user + " uses the authentication plugin " + plugin
-                                + " (must be caching_sha2_password, mysql_native_password or the Unix socket's)");
+                                + " (must be caching_sha2_password, mysql_native_password or socket authentication)");
             }
             int offset = Math.min(packet.length, 2 + plugin.length());
             nonce = Arrays.copyOfRange(packet, offset, Math.min(packet.length, offset + 20));
@@ -221,9 +221,9 @@ final class MysqlConnection implements AutoCloseable {
         } else if (header == 0x01 && packet.length == 2 && packet[1] == 4) {
             write(AuthPlugins.cleartext(password));
         } else if (header == 0x01 && packet.length > 2) {
-            throw MysqlException.connectionLost("the server sent a public key that nobody asked for");
+            throw MysqlException.connectionLost("the server sent an unrequested public key");
         } else if (header != 0x01) {
-            throw MysqlException.connectionLost("the server sent " + header + " while the agent logged in");
+            throw MysqlException.connectionLost("the server sent unexpected packet type " + header + " during login");
         }
     }
 
@@ -375,7 +375,7 @@ final class MysqlConnection implements AutoCloseable {
             if (bufferEnd - bufferStart >= 4) {
                 int size = (int) readInt(buffer, bufferStart, 3);
                 if (size >= MAX_PACKET_BYTES) {
-                    throw MysqlException.connectionLost("the server sent more than 16 MB in one answer");
+                    throw MysqlException.connectionLost("the server sent a packet larger than 16 MB");
                 }
                 if (bufferEnd - bufferStart >= 4 + size) {
                     sequence = (buffer[bufferStart + 3] & 0xff) + 1;

@@ -67,8 +67,7 @@ final class MysqlConnectivityCheck {
                     ? null
                     : failure;
         } catch (IOException | GeneralSecurityException e) {
-            LOG.debug(
-                    "the certificates of replication-ca-file can't be read, which the check of the settings tells", e);
+            LOG.debug("cannot read the certificates in replication-ca-file; the security check reports this", e);
             return logIn(SourceTlsVerifier.rejectAll(), null, true);
         }
     }
@@ -103,7 +102,7 @@ final class MysqlConnectivityCheck {
     private @Nullable ConnectivityFailure toFailure(MysqlException e) {
         String account = settings.replication().user();
         return switch (e.kind()) {
-            case TIMEOUT -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
+            case TIMEOUT -> ConnectivityFailure.unreachable(server + " accepts connections but does not respond");
             case CONNECTION_LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
             case REJECTED ->
                 switch (e.code()) {
@@ -112,23 +111,26 @@ final class MysqlConnectivityCheck {
                     case USER_LIMIT_REACHED ->
                         String.valueOf(e.getMessage()).contains("per_hour")
                                 ? ConnectivityFailure.rejected(account
-                                        + " has logged in there as often as it may in an hour: "
+                                        + " has exceeded its hourly connection limit on the source: "
                                         + alterUserSql("WITH MAX_CONNECTIONS_PER_HOUR 0"))
                                 : null;
                     case PASSWORD_EXPIRED, MUST_CHANGE_PASSWORD ->
-                        ConnectivityFailure.rejected("the password of " + account + " has expired there: "
+                        ConnectivityFailure.rejected("the password of " + account + " has expired on the source: "
                                 + alterUserSql("PASSWORD EXPIRE NEVER"));
                     case ACCOUNT_LOCKED, MARIADB_ACCOUNT_LOCKED ->
-                        ConnectivityFailure.rejected(account + " is locked there: " + alterUserSql("ACCOUNT UNLOCK"));
+                        ConnectivityFailure.rejected(
+                                account + " is locked on the source: " + alterUserSql("ACCOUNT UNLOCK"));
                     // These are transient, and the server's own agent reports them.
                     case TOO_MANY_CONNECTIONS, TOO_MANY_USER_CONNECTIONS, SHUTTING_DOWN -> null;
                     case MysqlConnection.UNKNOWN_PLUGIN -> null;
                     case MysqlException.ACCESS_DENIED ->
-                        ConnectivityFailure.rejected(account + " can't log in there (error " + e.code()
-                                + "): ALTER USER, or mend replication-credentials-file");
+                        ConnectivityFailure.rejected(account + " cannot log in to the source (error " + e.code()
+                                + "): run ALTER USER, or fix replication-credentials-file");
                     case SECURE_TRANSPORT_REQUIRED ->
-                        ConnectivityFailure.rejected(account + " can't log in there without TLS: set replication-tls");
-                    default -> ConnectivityFailure.rejected(account + " can't log in there: " + e.getMessage());
+                        ConnectivityFailure.rejected(
+                                account + " cannot log in to the source without TLS: set replication-tls");
+                    default ->
+                        ConnectivityFailure.rejected(account + " cannot log in to the source: " + e.getMessage());
                 };
         };
     }
@@ -151,8 +153,8 @@ final class MysqlConnectivityCheck {
                         session.run(SqlServerIdentity.sql(mariadb ? SqlDialect.MARIADB : SqlDialect.MYSQL))
                                 .get(0));
                 if (remoteIdentity.location().equals(localIdentity.location())) {
-                    return ConnectivityFailure.unreachable(
-                            server + " leads to the replica itself: 'address' must be one that others reach");
+                    return ConnectivityFailure.unreachable(server
+                            + " connects to the replica itself: 'address' must be reachable from the other members");
                 }
                 String conflict = remoteIdentity.conflictWith(localIdentity);
                 if (conflict != null) {
@@ -168,17 +170,17 @@ final class MysqlConnectivityCheck {
                     return null;
                 }
             }
-            return ConnectivityFailure.rejected(
-                    settings.replication().user() + " may not replicate there: GRANT REPLICATION SLAVE ON *.* TO "
-                            + settings.replication().user());
+            return ConnectivityFailure.rejected(settings.replication().user()
+                    + " lacks the replication privilege on the source: GRANT REPLICATION SLAVE ON *.* TO "
+                    + settings.replication().user());
         } catch (IndexOutOfBoundsException e) {
-            LOG.debug("asking {}", server, e);
-            return ConnectivityFailure.unreachable(server + " doesn't answer as a server of MySQL or MariaDB does");
+            LOG.debug("querying {}", server, e);
+            return ConnectivityFailure.unreachable(server + " does not respond like a MySQL or MariaDB server");
         } catch (MysqlException e) {
             if (e.kind() != MysqlException.Kind.REJECTED) {
                 throw e;
             }
-            LOG.debug("asking {} what the account may do", server, e);
+            LOG.debug("querying {} for the account's privileges", server, e);
             return null;
         }
     }

@@ -33,7 +33,7 @@ final class MysqlDelay {
      * @param status a recent replication status
      */
     static void remove(CommandRunner commands, ReplicaStatus status, long deadline) throws EngineException {
-        String operation = "taking off the replica's delay";
+        String operation = "removing the replication delay";
         long seconds = delaySeconds(commands.run(operation, DELAY_SQL, deadline).get(0));
         if (seconds <= 0) {
             return;

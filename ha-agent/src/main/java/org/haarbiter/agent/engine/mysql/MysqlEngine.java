@@ -219,7 +219,7 @@ public final class MysqlEngine extends SqlEngine {
         } catch (MysqlException | IOException e) {
             if (!(e instanceof MysqlException cause && cause.code() == OFFLINE_MODE)) {
                 LOG.info(
-                        "{} can't log in here ({}): the first follower may take longer to attach",
+                        "{} cannot log in to this server ({}): the first replica may take longer to connect",
                         user,
                         e.getMessage());
             }
@@ -254,18 +254,18 @@ public final class MysqlEngine extends SqlEngine {
         // it. Skip it during a rebuild: a clone fails on a read-only server, even in its last stage, and the recipient
         // has no client data to write.
         boolean readOnly = rebuilds.isRebuilding()
-                || fences.attempt("refusing writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
+                || fences.attempt("disabling writes", true, target, READ_ONLY, start + QUERY_WAIT_NANOS);
         ResumableQuery offlineQuery = new ResumableQuery("SET GLOBAL offline_mode=1");
         boolean disconnected = fences.attemptWithRetries(
-                "cutting the clients", false, target, offlineQuery, start + DISCONNECT_TIMEOUT_NANOS, gracePeriod);
+                "disconnecting clients", false, target, offlineQuery, start + DISCONNECT_TIMEOUT_NANOS, gracePeriod);
         if (disconnected || target.pollExit() != null) {
             if (!readOnly) {
-                LOG.warn("clients are cut, and read-only waits for commits that nobody acknowledges");
+                LOG.warn("clients are disconnected, but super_read_only is blocked by unacknowledged commits");
             }
             return;
         }
         fences.killUnlessFenced(
-                target, "it didn't refuse its clients within " + (System.nanoTime() - start) / 1_000_000 + " ms");
+                target, "it did not enter offline mode within " + (System.nanoTime() - start) / 1_000_000 + " ms");
     }
 
     @Override
@@ -280,7 +280,7 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     public @Nullable Observation seal(Duration timeout) throws EngineException {
-        rebuilds.requireDataAllowingLogReset("cutting replication's input");
+        rebuilds.requireDataAllowingLogReset("stopping the receiver thread");
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerProcess server = local.process();
         Observation observation;
@@ -290,11 +290,11 @@ public final class MysqlEngine extends SqlEngine {
                     server, stopReceiver(STOP_RECEIVER + ";" + READ_ONLY + ";" + observer.fullProbeSql(), deadline), 2);
         } catch (MysqlException e) {
             if (isNotReplicaError(e)) {
-                setReadOnly("making its position final", deadline);
+                setReadOnly("sealing the server", deadline);
                 return null;
             }
             killIfCommitsStuck(e);
-            throw commands.failure("cutting replication's input", e);
+            throw commands.failure("stopping the receiver thread", e);
         }
         scheduleChannelRestart();
         ReplicaStatus status = observer.lastReplication();
@@ -327,7 +327,7 @@ public final class MysqlEngine extends SqlEngine {
             abortConnectionAttempt();
         } while (System.nanoTime() - readerDeadline < 0);
         fences.attempt(
-                "cutting readers, of whom one may hold up replication",
+                "disconnecting readers that may block replication",
                 false,
                 local.process(),
                 "SET GLOBAL offline_mode=1",
@@ -355,7 +355,7 @@ public final class MysqlEngine extends SqlEngine {
             commands.tryRun(START_APPLIER, deadline);
         } catch (MysqlException e) {
             if (!isNotReplicaError(e)) {
-                throw commands.failure("applying what was received", e);
+                throw commands.failure("starting the applier thread", e);
             }
         }
     }
@@ -364,7 +364,7 @@ public final class MysqlEngine extends SqlEngine {
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         if (request.requiredAcks() > 0 && !plugins.sourceLoaded()) {
-            throw pluginMissing("opening writes with acknowledgements");
+            throw pluginMissing("enabling writes with semi-sync");
         }
         ReplicaStatus status = observer.lastReplication();
         if (!hasEnoughSyncReplicas(status, request) || !observer.hasApplied(request.targetPosition())) {
@@ -378,7 +378,7 @@ public final class MysqlEngine extends SqlEngine {
         if (request.requiredAcks() == 0
                 && plugins.sourceLoaded()
                 && (status == null || status.semiSync().sourceEnabled())) {
-            commands.runExpectingStall("requiring no acknowledgement", DISABLE_SEMI_SYNC, deadline);
+            commands.runExpectingStall("disabling semi-sync", DISABLE_SEMI_SYNC, deadline);
         }
         fences.requireLease(request, leaseValid, deadline);
         // Require acks after catching up, or the applier would wait forever for them, and before enabling writes, so
@@ -387,7 +387,7 @@ public final class MysqlEngine extends SqlEngine {
         // The stop is in the same request, so that an agent crash cannot leave a writable server that still sends acks
         // to another.
         commands.run(
-                "opening writes",
+                "enabling writes",
                 (request.requiredAcks() > 0 ? requiredAcksSql(request.requiredAcks()) + ", " : "SET ")
                         + "GLOBAL super_read_only=0, GLOBAL read_only=0, GLOBAL offline_mode=0"
                         + (isReceiving(status) ? ";" + STOP_RECEIVER : ""),
@@ -400,7 +400,7 @@ public final class MysqlEngine extends SqlEngine {
      */
     private boolean hasWaitingCommits(@Nullable ReplicaStatus status, long deadline) throws EngineException {
         return (status == null || status.source() == null)
-                && observer.queryReplication("looking for commits that wait", deadline)
+                && observer.queryReplication("checking for waiting commits", deadline)
                                 .semiSync()
                                 .waitingCommits()
                         > 0;
@@ -412,7 +412,7 @@ public final class MysqlEngine extends SqlEngine {
      */
     private void startLogAndAwaitApplied(String startLogSql, String target, long deadline) throws EngineException {
         if (target.isEmpty()) {
-            commands.run("starting a binary log", startLogSql, deadline);
+            commands.run("rotating the binary log", startLogSql, deadline);
             return;
         }
         String operation = "applying everything up to " + target;
@@ -434,7 +434,7 @@ public final class MysqlEngine extends SqlEngine {
             if (results.get(2).text(0, 0).equals("0")) {
                 LOG.info(
                         "applied {} in {} ms",
-                        missing.isEmpty() ? "everything before" : missing,
+                        missing.isEmpty() ? "no outstanding transactions" : missing,
                         (System.nanoTime() - startNanos) / 1_000_000);
                 return;
             }
@@ -455,7 +455,7 @@ public final class MysqlEngine extends SqlEngine {
             }
             polled = true;
             if (System.nanoTime() - deadline >= 0) {
-                throw new EngineException(operation + ": not reached in time");
+                throw new EngineException(operation + ": timed out");
             }
             if (stallDetector.isStalled(results.get(1).text(0, 0), System.nanoTime())) {
                 evictor.disconnectReaders(deadline);
@@ -474,7 +474,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        String operation = "requiring " + requiredAcks + " acknowledgements";
+        String operation = "setting required acks to " + requiredAcks;
         verifyRequiredAcks(operation, expectedAcks, deadline);
         if (requiredAcks > 0) {
             if (!plugins.sourceLoaded()) {
@@ -490,7 +490,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     public void finishPromotion(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        String operation = "forgetting the old source";
+        String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
         if (status.source() != null) {
             stopReplication(operation, deadline);
@@ -519,7 +519,7 @@ public final class MysqlEngine extends SqlEngine {
         }
         ServerProcess server = local.process();
         List<QueryResult> workers = fences.queryOrNull(
-                "looking for the applier's threads",
+                "listing the applier workers",
                 server,
                 "SELECT t.PROCESSLIST_ID FROM performance_schema.replication_applier_status_by_worker w"
                         + " JOIN performance_schema.threads t USING (THREAD_ID) WHERE w.CHANNEL_NAME=''",
@@ -529,7 +529,7 @@ public final class MysqlEngine extends SqlEngine {
             for (int i = 0; i < workers.get(0).size(); i++) {
                 String kill = "KILL " + workers.get(0).text(i, 0);
                 killed += fences.queryOrNull(
-                                        "ending a thread of the applier",
+                                        "killing an applier worker",
                                         server,
                                         kill,
                                         System.nanoTime() + STOP_TIMEOUT_NANOS)
@@ -538,7 +538,7 @@ public final class MysqlEngine extends SqlEngine {
                         : 1;
             }
         }
-        LOG.warn("the applier held half a transaction of the old source; {} of its threads killed", killed);
+        LOG.warn("the applier held a partial transaction from the old source; killed {} workers", killed);
         try {
             commands.tryRunSlow(STOP_REPLICA, deadline);
         } catch (MysqlException e) {
@@ -546,24 +546,24 @@ public final class MysqlEngine extends SqlEngine {
                     ? commands.failure(operation, e)
                     : new EngineException(
                             operation
-                                    + ": the applier waits a minute for the rest of a transaction that its source began to"
-                                    + " send before it died, and keeps its rows locked: the agent's account needs: "
+                                    + ": the applier holds row locks and waits 60 s for the rest of a partial transaction from the"
+                                    + " failed source; to kill its workers, the agent's account needs: "
                                     + local.grantSql(),
                             e);
         }
     }
 
     private EngineException pluginMissing(String operation) {
-        return new EngineException(operation + ": the plugin isn't loaded: " + plugins.installSql());
+        return new EngineException(operation + ": the semi-sync plugin is not loaded: " + plugins.installSql());
     }
 
     @Override
     public void follow(FollowRequest request, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        String operation = "following " + request.source();
+        String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
         if (request.sendsAcks() && !plugins.replicaLoaded()) {
-            throw pluginMissing(operation + " with acknowledgements");
+            throw pluginMissing(operation + " with semi-sync");
         }
         evictor.awaitPendingStatement(operation, deadline);
         ReplicaStatus status = setReadOnly(operation, deadline);
@@ -613,7 +613,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadline) throws EngineException {
-        String operation = "saving the surplus transactions ";
+        String operation = "exporting the errant transactions ";
         MysqlGtidSet errant = ((MysqlGtidSet) status.received()).minus(PositionKind.MYSQL_GTID.parse(primaryPosition));
         if (errant.isEmpty()) {
             return null;
@@ -627,8 +627,8 @@ public final class MysqlEngine extends SqlEngine {
                 .get(0);
         MysqlGtidSet retained = errant.minus(PositionKind.MYSQL_GTID.parse(purged.text(0, 0)));
         if (!retained.equals(errant)) {
-            throw new EngineException(operation + errant + ": " + errant.minus(retained)
-                    + " aren't in the binary logs any more: they were purged");
+            throw new EngineException(
+                    operation + errant + ": " + errant.minus(retained) + " were purged from the binary logs");
         }
         return new MysqlErrantTransactions(errant);
     }
@@ -675,7 +675,7 @@ public final class MysqlEngine extends SqlEngine {
             return observer.updateReplication(commands.tryRun(READ_ONLY + ";" + observer.fullProbeSql(), deadline), 1);
         } catch (MysqlException e) {
             killIfCommitsStuck(e);
-            throw commands.failure(operation + ": refusing writes", e);
+            throw commands.failure(operation + ": disabling writes", e);
         }
     }
 
@@ -692,15 +692,15 @@ public final class MysqlEngine extends SqlEngine {
             return;
         }
         List<QueryResult> offlineMode = fences.queryOrNull(
-                "looking whether clients are cut",
+                "checking offline_mode",
                 server,
                 "SELECT @@global.offline_mode",
                 System.nanoTime() + DISCONNECT_TIMEOUT_NANOS);
         if (offlineMode != null && offlineMode.get(0).text(0, 0).equals("1")) {
             local.kill(
                     server,
-                    "its clients are gone and commits that nobody will acknowledge keep it from being read-only; it must"
-                            + " start anew");
+                    "its clients are disconnected, but commits that will never be acknowledged block super_read_only; it must"
+                            + " be restarted");
         }
     }
 

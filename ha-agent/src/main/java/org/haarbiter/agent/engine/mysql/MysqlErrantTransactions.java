@@ -62,7 +62,7 @@ record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTransactionE
     @Override
     public String verifiedPositions(ErrantTransactionExporter.Summary summary) throws EngineException {
         if (summary.transactions() < gtids.transactions()) {
-            throw new EngineException("saving the surplus transactions " + gtids + ": only " + summary.transactions()
+            throw new EngineException("exporting the errant transactions " + gtids + ": only " + summary.transactions()
                     + " of " + gtids.transactions() + " are in the binary logs");
         }
         return gtids.toString();

@@ -52,11 +52,11 @@ final class MysqlException extends Exception {
     }
 
     static MysqlException timeout() {
-        return new MysqlException(Kind.TIMEOUT, 0, "no answer in time");
+        return new MysqlException(Kind.TIMEOUT, 0, "timed out");
     }
 
     static MysqlException timeout(String reason) {
-        return new MysqlException(Kind.TIMEOUT, 0, "no answer in time: " + reason);
+        return new MysqlException(Kind.TIMEOUT, 0, "timed out: " + reason);
     }
 
     static MysqlException connectionLost(String message) {
@@ -79,7 +79,7 @@ final class MysqlException extends Exception {
 
     /** Describes an {@link #isTooManyConnections} error, with its remedy. */
     String connectionLimitMessage() {
-        return "it turns new connections away, the agent's too (" + getMessage() + "): raise "
+        return "it rejects new connections, including the agent's (" + getMessage() + "): raise "
                 + (code == TOO_MANY_CONNECTIONS ? "max_connections" : "max_user_connections");
     }
 }

@@ -43,7 +43,7 @@ final class PasswordRedactor {
     /** The server's message without the secrets, and without the statement. */
     static String redactMessage(int code, String message, List<String> secrets) {
         if (SYNTAX_ERRORS.contains(code)) {
-            return "the server can't read the agent's statement: is its version one that the agent knows?";
+            return "the server cannot parse the agent's statement: check that its version is supported";
         }
         String redacted = message;
         for (String secret : secrets) {

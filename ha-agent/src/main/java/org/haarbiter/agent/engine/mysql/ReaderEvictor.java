@@ -27,7 +27,7 @@ final class ReaderEvictor {
      */
     void disconnectReaders(long deadline) throws EngineException {
         // Not on the command session, which may be waiting for one of these clients.
-        String step = "cutting clients, of whom one may hold up replication";
+        String step = "disconnecting clients that may block replication";
         try {
             LOG.warn(
                     "{}: {} sessions",

@@ -78,10 +78,10 @@ final class RebuildCoordinator {
             throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         if (donor.equals(local.settings().address())) {
-            throw new EngineException("rebuilding from " + donor + ": that is this server itself");
+            throw new EngineException("rebuilding from " + donor + ": the donor is this server itself");
         }
         if (!rebuilding.compareAndSet(false, true)) {
-            throw new EngineException("rebuilding from " + donor + ": a rebuild of this server is under way already");
+            throw new EngineException("rebuilding from " + donor + ": a rebuild of this server is already running");
         }
         try {
             procedure.replaceData(donor, progress, deadline);
@@ -97,7 +97,7 @@ final class RebuildCoordinator {
     void requireCompleteData(String operation) throws EngineException {
         Problem problem = rebuildProblem();
         if (problem != null) {
-            throw new EngineException(operation + ": refused: " + problem.message()
+            throw new EngineException(operation + ": rejected: " + problem.message()
                     + (problem.remedy().isEmpty() ? "" : " " + problem.remedy()));
         }
     }
@@ -145,11 +145,12 @@ final class RebuildCoordinator {
         Position lost = kind.parse(before.applied()).lostIn(kind.parse(after.applied()));
         if (!lost.isEmpty()) {
             LOG.error(
-                    "the server's log was reset while it took writes: it doesn't know {} any more", lost.abbreviated());
+                    "the binary log was reset while the server was writable: {} is missing from its position",
+                    lost.abbreviated());
             try {
                 marker.writeLogReset();
             } catch (IOException e) {
-                LOG.error("this can't be written down", e);
+                LOG.error("cannot record the binary log reset", e);
             }
         }
     }
@@ -163,7 +164,8 @@ final class RebuildCoordinator {
         try {
             lastWrite = Files.getLastModifiedTime(newest).toString();
         } catch (IOException e) {
-            throw new EngineException("saving the transactions since the log reset: reading " + newest + ": " + e, e);
+            throw new EngineException(
+                    "exporting the transactions since the log reset: reading " + newest + ": " + e, e);
         }
         ErrantTransactions exported = new ErrantTransactionExporter(
                         tools,

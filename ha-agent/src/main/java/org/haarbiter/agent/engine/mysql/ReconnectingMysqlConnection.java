@@ -47,7 +47,7 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
     <T> T withSession(ServerProcess server, long deadlineNanos, SessionTask<T> task) throws MysqlException {
         try {
             if (!lock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
-                throw MysqlException.timeout("the server still owes the answer to an earlier order");
+                throw MysqlException.timeout("the server has not responded to an earlier command");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -118,7 +118,7 @@ final class ReconnectingMysqlConnection implements AutoCloseable {
         disconnect();
         if (server.isIndirect() && (server.pollExit() != null || server.hasClosedInheritedListener())) {
             throw MysqlException.connectionLost(
-                    "process " + server.pid() + " no longer listens at " + settings.socket());
+                    "process " + server.pid() + " no longer listens on " + settings.socket());
         }
         MysqlConnection newSession;
         try {

@@ -167,12 +167,12 @@ final class RemoteMysqlConnection implements AutoCloseable {
             return MysqlException.timeout();
         }
         if (cause instanceof EOFException) {
-            return MysqlException.connectionLost("the server ended the connection");
+            return MysqlException.connectionLost("the server closed the connection");
         }
         return MysqlException.connectionLost(
                 cause instanceof IOException
                         ? (cause instanceof SSLException ? "TLS: " : "") + cause.getMessage()
-                        : "the server's answer can't be read: " + e);
+                        : "malformed response from the server: " + e);
     }
 
     @Override

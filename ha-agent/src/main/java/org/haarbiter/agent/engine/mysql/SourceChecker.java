@@ -48,7 +48,7 @@ final class SourceChecker {
         long deadline = System.nanoTime() + timeout.toNanos();
         if (server.equals(settings.address())) {
             return ConnectivityFailure.unreachable(
-                    server + " is the replica's own address, too: each member needs its own");
+                    server + " is also the replica's address: each member needs a unique one");
         }
         ServerProcess localProcess = local.monitor().server();
         if (localProcess == null || localProcess.exitReason() != null) {
@@ -67,7 +67,7 @@ final class SourceChecker {
                     .get(0));
             localConfig = SqlConfigReader.parse(connection.run(localProcess, SqlConfigReader.SQL, deadline));
         } catch (MysqlException e) {
-            LOG.debug("looking how replication connects", e);
+            LOG.debug("reading the replication connection settings", e);
             return null;
         }
         MysqlConnectivityCheck check =

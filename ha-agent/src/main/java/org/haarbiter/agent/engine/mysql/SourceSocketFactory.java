@@ -71,7 +71,7 @@ record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier ver
                 @Override
                 public int read(byte[] buffer, int offset, int length) throws IOException {
                     if (receivedBytes > MAX_RECEIVED_BYTES) {
-                        throw new IOException("it answers with more than was asked (is it a database server?)");
+                        throw new IOException("the response is too large (is it a database server?)");
                     }
                     setSoTimeout(remainingMillis());
                     int count = in.read(buffer, offset, length);

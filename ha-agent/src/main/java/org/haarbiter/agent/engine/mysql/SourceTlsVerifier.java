@@ -100,16 +100,16 @@ final class SourceTlsVerifier {
     @Nullable
     String trustFailure(boolean encrypted) {
         if (alwaysFails) {
-            return "the agent can't check its certificate";
+            return "the agent cannot verify its certificate";
         }
         if (trustManager == null) {
             return null;
         }
-        String failure = encrypted ? trustManager.failure : "it offers no TLS";
+        String failure = encrypted ? trustManager.failure : "it does not offer TLS";
         return failure == null
                 ? null
-                : "it can't prove who it is (" + failure
-                        + "): write ssl_cert, ssl_key and ssl_ca into its configuration file, with a certificate that names this host";
+                : "its identity cannot be verified (" + failure
+                        + "): set ssl_cert, ssl_key and ssl_ca in its configuration file, with a certificate for its host name";
     }
 
     private static SSLContext context(TrustManager trustManager) throws GeneralSecurityException {
@@ -134,7 +134,7 @@ final class SourceTlsVerifier {
         private final X509ExtendedTrustManager delegate;
 
         /** Why the certificate was rejected; null once a certificate has been verified. */
-        private volatile @Nullable String failure = "it showed no certificate";
+        private volatile @Nullable String failure = "it presented no certificate";
 
         DeferredTrustManager(X509ExtendedTrustManager delegate) {
             this.delegate = delegate;

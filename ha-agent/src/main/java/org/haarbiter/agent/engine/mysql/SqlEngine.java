@@ -135,9 +135,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     /** Explains why a rebuild must wait for received transactions, with the remedy if the applier is stopped. */
     static String unappliedMessage(ReplicaStatus status, String resetSql) {
         return status.applierRunning()
-                ? " are received and not applied yet: ask again"
-                : " are received, and nobody applies them: mend and start the applier, or drop them for good by "
-                        + resetSql + "; the rebuild then goes on";
+                ? " are received but not yet applied: retry later"
+                : " are received, but the applier thread is stopped: fix and start it, or discard them permanently with "
+                        + resetSql + "; the rebuild then continues";
     }
 
     /**
@@ -213,7 +213,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException {
-        rebuilds.requireCompleteData("opening writes");
+        rebuilds.requireCompleteData("enabling writes");
         trackWritability(() -> {
             enableWrites(request, leaseValid, timeout);
             stallResolver.onPromoted();
@@ -225,7 +225,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final @Nullable Observation drain(Duration timeout) throws EngineException {
-        rebuilds.requireCompleteData("refusing new writes");
+        rebuilds.requireCompleteData("draining writes");
         // A failed drain enables writes again.
         return trackWritability(() -> drainWrites(System.nanoTime() + timeout.toNanos()));
     }
@@ -235,7 +235,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      * would add scheduling delay for the server's and the agent's threads.
      */
     private @Nullable Observation drainWrites(long deadline) throws EngineException {
-        String operation = "refusing new writes for a switch";
+        String operation = "draining writes for a switchover";
         ServerProcess server = local.process();
         try {
             return observer.toObservation(
@@ -247,7 +247,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         } catch (MysqlException e) {
             if (e.kind() == MysqlException.Kind.TIMEOUT) {
                 fences.queryOrNull(
-                        "ending what holds it up",
+                        "killing the blocked statement",
                         server,
                         "KILL QUERY " + commands.connection().connectionId(),
                         System.nanoTime() + KILL_QUERY_TIMEOUT_NANOS);
@@ -266,8 +266,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             throw new EngineException(
                     operation + ": " + e.getMessage()
                             + (e.code() == MysqlException.LOCK_WAIT_TIMEOUT || e.kind() == MysqlException.Kind.TIMEOUT
-                                    ? ": a long statement, LOCK TABLES, or commits that wait for acknowledgement hold it"
-                                            + " up; writes are open again"
+                                    ? ": blocked by a long-running statement, LOCK TABLES, or commits that wait for an"
+                                            + " ack; writes are enabled again"
                                     : ""),
                     e);
         }
@@ -278,8 +278,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         int actualAcks =
                 observer.queryReplication(operation, deadline).semiSync().requiredAcks();
         if (actualAcks != expectedAcks) {
-            throw new EngineException(operation + ": commits wait for " + actualAcks + " (must be " + expectedAcks
-                    + " still): somebody else has changed it");
+            throw new EngineException(operation + ": commits wait for " + actualAcks + " acks (expected " + expectedAcks
+                    + "): the setting was changed externally");
         }
     }
 
@@ -310,7 +310,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final @Nullable ErrantTransactions exportErrantTransactions(
             String primaryPosition, Path directory, Duration timeout) throws EngineException {
-        String operation = "saving the surplus transactions";
+        String operation = "exporting the errant transactions";
         long deadline = System.nanoTime() + timeout.toNanos();
         rebuilds.requireDataAllowingLogReset(operation);
         List<QueryResult> results = commands.run(
@@ -318,7 +318,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         ProbeResult probe = parseProbe(results.get(0));
         ReplicaStatus status = observer.updateReplication(results, 0);
         if (probe.writable()) {
-            throw new EngineException(operation + ": the server takes writes (must be fenced)");
+            throw new EngineException(operation + ": the server is writable (must be fenced)");
         }
         QueryResult logNames = results.get(results.size() - 1);
         Path base = settings()
@@ -333,7 +333,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         }
         if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
             throw new EngineException(
-                    operation + ": the server still receives from " + status.source() + " (must be sealed)");
+                    operation + ": the server still replicates from " + status.source() + " (must be sealed)");
         }
         ErrantTransactionExporter.Selection selection = errantTransactions(primaryPosition, probe, status, deadline);
         return selection == null

@@ -158,7 +158,7 @@ final class SqlHousekeeper {
             }
             // The usual causes are waiting commits or a missing privilege. The following checks report them, and must
             // still run.
-            LOG.debug("looking at binary logs and channels", e);
+            LOG.debug("refreshing the binary log and channel state", e);
         }
     }
 

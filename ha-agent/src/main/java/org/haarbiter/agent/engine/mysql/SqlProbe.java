@@ -182,7 +182,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         }
         found.close();
         if (current.exitReason() != null) {
-            throw ProbeException.connectionLost("its socket takes connections until its memory is freed");
+            throw ProbeException.connectionLost("its socket accepts connections until its memory is freed");
         }
         return current;
     }
@@ -213,7 +213,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
             if (SqlDialect.ofVersion(connection.serverVersion()) != local.dialect()) {
                 throw MysqlException.rejected(
                         0,
-                        settings.socket() + " leads to version " + connection.serverVersion() + " (must be "
+                        settings.socket() + " is served by version " + connection.serverVersion() + " (must be "
                                 + local.dialect().capabilities().name() + "): check the engine setting");
             }
         } catch (MysqlException e) {
@@ -225,7 +225,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
                     ? ProbeException.loginRejected(ServerState.REJECTING, e.connectionLimitMessage())
                     : ProbeException.loginRejected(
                             ServerState.UNKNOWN,
-                            "the agent can't log in as " + settings.agent().user() + " (" + e.getMessage()
+                            "the agent cannot log in as " + settings.agent().user() + " (" + e.getMessage()
                                     + "): check user and password in " + settings.credentialsFile()
                                     + "; the account needs: " + local.grantSql());
         }
@@ -256,7 +256,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     private ProbeException toProbeException(MysqlException e) {
         return e.kind() == MysqlException.Kind.TIMEOUT
                 ? ProbeException.timeout(String.valueOf(e.getMessage()))
-                : ProbeException.connectionLost("the agent's session ended: " + e.getMessage());
+                : ProbeException.connectionLost("the agent lost its connection: " + e.getMessage());
     }
 
     @Override

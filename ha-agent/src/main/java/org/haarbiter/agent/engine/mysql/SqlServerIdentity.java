@@ -24,7 +24,7 @@ record SqlServerIdentity(String serverId, String uuid, String location) {
     @Nullable
     String conflictWith(SqlServerIdentity other) {
         if (!uuid.isEmpty() && uuid.equals(other.uuid)) {
-            return "both have one server_uuid: stop one, delete auto.cnf in its data directory, and start it";
+            return "both have the same server_uuid: stop one, delete auto.cnf in its data directory, and start it";
         }
         return serverId.equals(other.serverId)
                 ? "both have server_id " + serverId + ": SET GLOBAL server_id=N on one, and in its configuration file"

@@ -74,7 +74,8 @@ final class StuckDumpThreadResolver {
     }
 
     private void unblock(ReconnectingMysqlConnection connection, ServerProcess server) {
-        LOG.warn("a stuck binary log dump thread keeps its replica from connecting: attaching for a moment");
+        LOG.warn(
+                "a stuck binary log dump thread keeps its replica from connecting: connecting briefly as a replica to unblock it");
         long deadline = System.nanoTime() + ATTACH_TIMEOUT_NANOS;
         try (RemoteMysqlConnection session =
                 RemoteMysqlConnection.connect(settings.address(), tlsVerifier(), deadline)) {
@@ -91,7 +92,7 @@ final class StuckDumpThreadResolver {
                 detach(connection, server, session);
             }
         } catch (MysqlException | IOException | GeneralSecurityException e) {
-            LOG.warn("attaching as a replica: {}", e.getMessage());
+            LOG.warn("cannot connect as a replica: {}", e.getMessage());
         }
     }
 

@@ -168,7 +168,7 @@ final class TableChecks {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, pattern)) {
             files.forEach(found::add);
         } catch (IOException | DirectoryIteratorException e) {
-            LOG.debug("looking for tables of MyISAM", e);
+            LOG.debug("scanning for MyISAM tables", e);
         }
         return found;
     }

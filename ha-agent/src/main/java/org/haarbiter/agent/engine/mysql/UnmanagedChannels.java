@@ -123,7 +123,7 @@ final class UnmanagedChannels implements AutoCloseable {
             if (repair && (corruptEvent || (restartAll && channel.receiverRunning()))) {
                 connection.run(server, dialect.stopReceiverSql(channel.name()), deadlineNanos);
                 connection.run(server, dialect.startReceiverSql(channel.name()), deadlineNanos);
-                LOG.info("channel {} from {}: its input was started again", channel.name(), channel.source());
+                LOG.info("channel {} from {}: restarted its receiver thread", channel.name(), channel.source());
             }
         }
         current = found;

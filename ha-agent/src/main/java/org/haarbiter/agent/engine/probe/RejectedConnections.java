@@ -47,7 +47,7 @@ public final class RejectedConnections {
                 && System.nanoTime() - rejectionNanos < RECENT_WINDOW_NANOS
                 && connections * 10 >= limit * 9;
         return connections >= limit || recentlyRejected
-                ? "it turns clients away: " + connections + " connections (" + setting + " is " + limit + ")"
+                ? "the server rejects new clients: " + connections + " connections (" + setting + " is " + limit + ")"
                 : null;
     }
 }

@@ -159,15 +159,15 @@ public final class ServerMonitor<S> {
         String exitReason = process.pollExit();
         if (exitReason != null) {
             probe.recheckProcess();
-            return lastInState(ServerState.DEAD, "server process " + process.pid() + " ended: " + exitReason);
+            return lastInState(ServerState.DEAD, "server process " + process.pid() + " exited: " + exitReason);
         }
         return switch (e.kind()) {
             case NOT_LISTENING ->
                 hasResponded
                         ? lastInState(
                                 ServerState.REJECTING,
-                                "it has stopped listening (" + e.message() + "): it is shutting down")
-                        : lastInState(ServerState.STARTING, "process " + process.pid() + " doesn't listen yet");
+                                "the server has stopped listening (" + e.message() + ") and is shutting down")
+                        : lastInState(ServerState.STARTING, "process " + process.pid() + " is not listening yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
             case TIMEOUT -> handleTimeout(process);
             case CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
@@ -179,7 +179,7 @@ public final class ServerMonitor<S> {
         long elapsedMillis = (now - pendingSinceNanos) / 1_000_000;
         long timeoutMillis = cpuMonitor.timeoutMillis(process, probeTimeoutMillis, busyTimeoutMillis, now)
                 + probe.extraTimeoutMillis();
-        String message = "it hasn't answered for " + elapsedMillis + " ms";
+        String message = "the server has not responded for " + elapsedMillis + " ms";
         return elapsedMillis < timeoutMillis
                 ? lastInState(null, message)
                 : lastInState(
@@ -238,7 +238,7 @@ public final class ServerMonitor<S> {
         S current = server;
         if (current == null) {
             throw new EngineException(
-                    operation + ": the server at " + address + " was never reached, so its process isn't known");
+                    operation + ": the server at " + address + " was never reached, so its process is unknown");
         }
         return current;
     }
@@ -256,7 +256,7 @@ public final class ServerMonitor<S> {
         WatchedProcess process = probe.process(current);
         String exitReason = process.pollExit();
         if (exitReason != null) {
-            throw new EngineException("the server process " + process.pid() + " has ended: " + exitReason);
+            throw new EngineException("the server process " + process.pid() + " has exited: " + exitReason);
         }
         return current;
     }

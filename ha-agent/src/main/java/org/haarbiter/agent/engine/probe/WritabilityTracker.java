@@ -67,7 +67,8 @@ public final class WritabilityTracker {
      */
     public void throwIfFenced(String reason) throws EngineException {
         if (isFenced()) {
-            throw new EngineException("fencing: " + reason + "; it was last seen closed to writes, so it isn't killed");
+            throw new EngineException(
+                    "fencing: " + reason + "; the server was last seen read-only, so it is not killed");
         }
     }
 }

@@ -78,7 +78,7 @@ final class AccountDigests {
             mac.init(new SecretKeySpec(key, ALGORITHM));
             return HexFormat.of().formatHex(mac.doFinal(text.getBytes(StandardCharsets.UTF_8)), 0, DIGEST_BYTES);
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this Java has no " + ALGORITHM, e);
+            throw new IllegalStateException("this JVM does not support " + ALGORITHM, e);
         }
     }
 
@@ -88,7 +88,7 @@ final class AccountDigests {
                     .generateSecret(new PBEKeySpec(password.toCharArray(), SALT, ROUNDS, 256))
                     .getEncoded();
         } catch (GeneralSecurityException e) {
-            throw new IllegalStateException("this Java has no PBKDF2With" + ALGORITHM, e);
+            throw new IllegalStateException("this JVM does not support PBKDF2With" + ALGORITHM, e);
         }
     }
 }

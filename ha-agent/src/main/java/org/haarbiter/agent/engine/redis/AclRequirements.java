@@ -79,7 +79,7 @@ final class AclRequirements {
             return Problem.warning(
                     ProblemCode.REDIS_COMMAND_UNAVAILABLE,
                     "The server rejects the agent's " + (command + " " + argument).strip() + ": " + response + ".",
-                    "Fix the cause that the error names.");
+                    "Fix the cause given in the error.");
         }
         boolean topLevel = List.of("BGSAVE", "INFO", "REPLICAOF").contains(command);
         String rule = topLevel ? command : command + "|" + argument;

@@ -36,7 +36,7 @@ final class FullResync {
         String operation = "rebuilding from " + donor;
         ServerInfo before = readInfo(operation, server);
         if (before.primary() || !before.readOnly()) {
-            throw new EngineException(operation + ": the server takes writes, or may at any moment (must be fenced)");
+            throw new EngineException(operation + ": the server is writable or may become writable (must be fenced)");
         }
         boolean wasComplete = marker.content() == null;
         writeMarker(operation, donor, before.position());
@@ -52,7 +52,7 @@ final class FullResync {
             marker.remove();
         } catch (IOException e) {
             throw new EngineException(
-                    operation + ": the copy is whole, but the mark that says otherwise can't be removed: " + e, e);
+                    operation + ": the full resync is complete, but the rebuild marker cannot be removed: " + e, e);
         }
     }
 
@@ -62,7 +62,7 @@ final class FullResync {
         } catch (IOException e) {
             throw new EngineException(
                     operation
-                            + ": the mark that it began can't be written, so it doesn't begin; the data is as before: "
+                            + ": cannot write the rebuild marker, so the rebuild was not started; the data is unchanged: "
                             + e,
                     e);
         }
@@ -128,13 +128,13 @@ final class FullResync {
             ServerInfo info = readInfo(operation, server);
             if (!donor.equals(info.source())) {
                 throw new EngineException(
-                        operation + ": it follows " + info.source() + " now: somebody else has changed it");
+                        operation + ": the source was changed to " + info.source() + " outside the arbiter");
             }
             // Since Redis 8, a child process of the donor sends the RDB and finishes even if the donor has died. The
             // server adopts the donor's replication ID only after a complete transfer.
             boolean replaced = info.link().up() || !info.history().id().equals(formerId);
             if (replaced && !info.syncing() && !info.loading()) {
-                progress.onProgress("the copy is whole", info.link().syncReadBytes(), -1);
+                progress.onProgress("full resync complete", info.link().syncReadBytes(), -1);
                 return;
             }
             if (info.syncing()) {
@@ -143,16 +143,20 @@ final class FullResync {
             }
             if (now - lastSyncNanos > GRACE_NANOS) {
                 throw new EngineException(operation
-                        + (started ? ": the copy broke off" : ": it can't be reached, or doesn't let this server in")
-                        + " (the server's log says why)");
+                        + (started
+                                ? ": the full resync was interrupted"
+                                : ": the donor is unreachable or denies access to this server")
+                        + " (see the server's log)");
             }
             if (now - deadline > 0) {
-                throw new EngineException(operation + ": it isn't whole after the time that it was given");
+                throw new EngineException(operation + ": the full resync timed out");
             }
             if (now - lastProgressNanos >= PROGRESS_INTERVAL_NANOS) {
                 lastProgressNanos = now;
                 progress.onProgress(
-                        info.loading() ? "reading the copy" : info.syncing() ? "copying" : "reaching the donor",
+                        info.loading()
+                                ? "loading the snapshot"
+                                : info.syncing() ? "copying" : "connecting to the donor",
                         info.link().syncReadBytes(),
                         info.link().syncTotalBytes() > 0 ? info.link().syncTotalBytes() : -1);
             }
@@ -172,7 +176,7 @@ final class FullResync {
             @Nullable ServerInfo before,
             String replicationId,
             EngineException failure) {
-        String message = failure.getMessage() + ": its data isn't whole: ask for a rebuild again";
+        String message = failure.getMessage() + "; the server's data is incomplete: run the rebuild again";
         try {
             execute(operation, server, RedisOperations.STOP_REPLICATION);
             ServerInfo after = readInfo(operation, server);
@@ -181,7 +185,7 @@ final class FullResync {
                     && after.memory().keys() == before.memory().keys();
             if (unchanged) {
                 marker.remove();
-                message = failure.getMessage() + "; the data is as before";
+                message = failure.getMessage() + "; the data is unchanged";
             }
         } catch (EngineException | IOException e) {
             failure.addSuppressed(e);
@@ -216,7 +220,7 @@ final class FullResync {
         String exitReason = server.process().pollExit();
         return new EngineException(
                 operation + ": "
-                        + (exitReason == null ? e.getMessage() : "the server process has ended: " + exitReason),
+                        + (exitReason == null ? e.getMessage() : "the server process has exited: " + exitReason),
                 e);
     }
 }

@@ -80,7 +80,7 @@ final class PersistenceLossEstimator {
             return null;
         } catch (IOException | NumberFormatException e) {
             // An unknown state is safe: at worst an operator has to decide.
-            LOG.warn("{} can't be read, so it isn't known what a restart costs the server: {}", file, e.toString());
+            LOG.warn("cannot read {}, so the data loss from a server restart is unknown: {}", file, e.toString());
             return null;
         }
     }
@@ -182,10 +182,7 @@ final class PersistenceLossEstimator {
                             + current.caughtUp() + "\n");
             saved = current;
         } catch (IOException e) {
-            LOG.warn(
-                    "{} can't be written, so it won't be known what a restart costs the server: {}",
-                    file,
-                    e.toString());
+            LOG.warn("cannot write {}, so the data loss from a server restart will be unknown: {}", file, e.toString());
         }
     }
 }

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * writes. A text file next to the snapshot describes it.
  */
 final class RdbExporter {
-    private static final String OPERATION = "saving what only this server holds";
+    private static final String OPERATION = "exporting errant transactions";
     private static final long POLL_NANOS = 10_000_000;
     private static final FileAttribute<Set<PosixFilePermission>> OWNER_DIRECTORY =
             PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
@@ -48,10 +48,11 @@ final class RdbExporter {
             throws EngineException {
         ServerInfo info = readInfo(server, deadline);
         if (info.primary() || !info.readOnly()) {
-            throw new EngineException(OPERATION + ": the server takes writes, or may at any moment (must be fenced)");
+            throw new EngineException(OPERATION + ": the server is writable or may become writable (must be fenced)");
         }
         if (info.source() != null) {
-            throw new EngineException(OPERATION + ": the server still follows " + info.source() + " (must be sealed)");
+            throw new EngineException(
+                    OPERATION + ": the server still replicates from " + info.source() + " (must be sealed)");
         }
         PositionKind kind = PositionKind.REPLICATION_OFFSET;
         Position errantTransactions = kind.parse(info.position()).minus(kind.parse(primaryPosition));
@@ -81,7 +82,8 @@ final class RdbExporter {
                 Files.setPosixFilePermissions(partFile, PosixFilePermissions.fromString("rw-------"));
                 DurableFiles.syncFile(partFile);
                 if (!readInfo(server, deadline).position().equals(info.position())) {
-                    throw new EngineException(OPERATION + ": its position has changed meanwhile (must be sealed)");
+                    throw new EngineException(
+                            OPERATION + ": the server's position changed during the export (must be sealed)");
                 }
                 write(noteFile, describe(info, errantTransactions, primaryPosition));
                 Files.move(partFile, file, StandardCopyOption.ATOMIC_MOVE);
@@ -90,21 +92,21 @@ final class RdbExporter {
             return new ErrantTransactions(
                     file, errantTransactions.toString(), errantTransactions.transactions(), Files.size(file));
         } catch (IOException e) {
-            throw new EngineException(OPERATION + " in " + directory + ": " + e, e);
+            throw new EngineException(OPERATION + " to " + directory + ": " + e, e);
         } finally {
             discard(partFile);
         }
     }
 
     private String describe(ServerInfo info, Position errantTransactions, String primaryPosition) {
-        return "A snapshot of the Redis server at " + settings.address() + ", all of it: "
+        return "A full snapshot of the Redis server at " + settings.address() + ": "
                 + info.memory().keys() + " keys.\n"
                 + "taken: " + Instant.now().truncatedTo(ChronoUnit.SECONDS) + "\n"
                 + "its position: " + info.position() + "\n"
                 + "the primary's position: " + primaryPosition + "\n"
-                + "what the primary doesn't have: " + errantTransactions + ", " + errantTransactions.transactions()
+                + "missing on the primary: " + errantTransactions + ", " + errantTransactions.transactions()
                 + " bytes of its replication stream\n"
-                + "To look into it: start a redis-server on a copy of the file (dbfilename), with 'save \"\"' and without"
+                + "To inspect it, start a redis-server on a copy of the file (dbfilename), with 'save \"\"' and without"
                 + " 'replicaof'.\n";
     }
 
@@ -119,7 +121,7 @@ final class RdbExporter {
         try {
             Files.deleteIfExists(partFile);
         } catch (IOException e) {
-            org.slf4j.LoggerFactory.getLogger(RdbExporter.class).warn("{} stays behind: {}", partFile, e.toString());
+            org.slf4j.LoggerFactory.getLogger(RdbExporter.class).warn("cannot delete {}: {}", partFile, e.toString());
         }
     }
 
@@ -133,15 +135,16 @@ final class RdbExporter {
             connection.run(server, deadline, new String[] {"BGSAVE"});
             ServerInfo after = awaitSaved(server, deadline);
             if (after.persistence().saveFailed()) {
-                throw new EngineException(OPERATION + ": the server couldn't write its snapshot to " + config.get("dir")
-                        + ": its log says why (no room, or no right to write there)");
+                throw new EngineException(OPERATION + ": the server could not write its snapshot to "
+                        + config.get("dir") + ": see its log (disk full or permission denied)");
             }
             Path configured = settings.dataDirectory();
             Path directory = configured == null ? Path.of(config.getOrDefault("dir", "")) : configured;
             Path file = directory.resolve(config.getOrDefault("dbfilename", "dump.rdb"));
             if (!Files.isReadable(file)) {
-                throw new EngineException(OPERATION + ": the server has written its snapshot, and the agent can't read "
-                        + file + ": run the agent as the server's user, or give data-directory as the agent sees it");
+                throw new EngineException(
+                        OPERATION + ": the server wrote its snapshot, but the agent cannot read " + file
+                                + ": run the agent as the server's user, or set data-directory to the path that the agent sees");
             }
             return file;
         } catch (RedisException e) {
@@ -156,7 +159,7 @@ final class RdbExporter {
                 return info;
             }
             if (System.nanoTime() - deadline > 0) {
-                throw new EngineException(OPERATION + ": the server's snapshot wasn't written in time");
+                throw new EngineException(OPERATION + ": the server's snapshot was not written in time");
             }
             LockSupport.parkNanos(POLL_NANOS);
         }

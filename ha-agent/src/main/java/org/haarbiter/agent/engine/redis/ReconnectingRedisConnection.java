@@ -44,7 +44,7 @@ final class ReconnectingRedisConnection implements AutoCloseable {
     <T> T withConnection(RedisProcess server, long deadlineNanos, Callback<T> callback) throws RedisException {
         try {
             if (!lock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
-                throw RedisException.noResponse("no answer to an earlier command of the agent");
+                throw RedisException.noResponse("no response to an earlier command from the agent");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -119,7 +119,7 @@ final class ReconnectingRedisConnection implements AutoCloseable {
                             .instance()
                             .id()
                             .equals(server.runId())) {
-                throw RedisException.lost("another process serves the address now");
+                throw RedisException.lost("a different server process now listens at the address");
             }
         } catch (RedisException e) {
             fresh.close();

@@ -419,7 +419,7 @@ final class RedisConfigChecks {
                 return true;
             }
         } catch (IOException | InvalidPathException | UnsupportedOperationException e) {
-            LOG.debug("whether the server can write into {}", directory, e);
+            LOG.debug("cannot determine whether the server can write to {}", directory, e);
         }
         return false;
     }

@@ -49,7 +49,7 @@ final class RedisConnection implements AutoCloseable {
                 if (used.compareAndSet(false, true)) {
                     return socket;
                 }
-                throw new JedisConnectionException("the connection has ended");
+                throw new JedisConnectionException("the connection is closed");
             };
         }
 
@@ -159,7 +159,7 @@ final class RedisConnection implements AutoCloseable {
                     if (gracePeriod.remainingNanos() > 0) {
                         continue;
                     }
-                    throw RedisException.noResponse("no answer in time");
+                    throw RedisException.noResponse("timed out waiting for a response");
                 }
                 responses.add(readReply());
             } catch (JedisConnectionException e) {
@@ -168,7 +168,7 @@ final class RedisConnection implements AutoCloseable {
                 throw RedisException.lost(String.valueOf(e.getMessage()));
             } catch (IllegalArgumentException | IndexOutOfBoundsException | ClassCastException e) {
                 // Jedis does not validate replies from a peer that is not Redis.
-                throw RedisException.lost("the server's answer can't be read: " + e);
+                throw RedisException.lost("cannot parse the server's response: " + e);
             }
             String[] command = outstanding.removeFirst();
             if (!(responses.get(responses.size() - 1) instanceof JedisDataException)) {

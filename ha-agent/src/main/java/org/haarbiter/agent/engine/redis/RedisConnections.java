@@ -86,7 +86,7 @@ final class RedisConnections {
         try {
             connection = connect(deadlineNanos);
         } catch (IOException e) {
-            throw RedisException.lost("can't connect to " + settings.address() + ": " + e.getMessage());
+            throw RedisException.lost("cannot connect to " + settings.address() + ": " + e.getMessage());
         }
         try {
             connection.login(deadlineNanos);

@@ -23,7 +23,7 @@ final class RedisConnectivityCheck {
     private static final Set<String> TRANSIENT_ERRORS = Set.of("LOADING", "BUSY", "MASTERDOWN", "NOPERM");
 
     private static final String PROTECTED_MODE_MESSAGE =
-            "it is in protected mode: CONFIG SET protected-mode no, or give its default user a password";
+            "the server is in protected mode: run CONFIG SET protected-mode no, or give its default user a password";
 
     private final RedisSettings settings;
     private final RedisConnections connections;
@@ -62,7 +62,7 @@ final class RedisConnectivityCheck {
                     settings.masterPassword(config),
                     config.getOrDefault("tls-replication", "no").equals("yes"));
         } catch (RedisException e) {
-            LOG.debug("looking how replicas log in", e);
+            LOG.debug("cannot read the local replication credentials", e);
             return null;
         }
         if (account.tls() && !connections.hasTls()) {
@@ -74,7 +74,8 @@ final class RedisConnectivityCheck {
             return ConnectivityFailure.unreachable(ConnectFailure.message(server, e, "bind and port"));
         } catch (RedisException e) {
             return switch (e.kind()) {
-                case NO_RESPONSE -> ConnectivityFailure.unreachable(server + " takes connections and doesn't answer");
+                case NO_RESPONSE ->
+                    ConnectivityFailure.unreachable(server + " accepts connections but does not respond");
                 case CONNECTION_LOST -> ConnectivityFailure.unreachable(server + ": " + e.getMessage());
                 case REJECTED -> e.tooManyClients() || TRANSIENT_ERRORS.contains(e.code()) ? null : toFailure(e);
             };
@@ -96,30 +97,31 @@ final class RedisConnectivityCheck {
         commands.add(new String[] {"INFO", "server"});
         List<Object> replies = connection.exchange(deadline, commands);
         if (commands.size() == 4 && replies.get(0) instanceof Exception) {
-            return ConnectivityFailure.rejected(account.name() + " can't log in there ("
+            return ConnectivityFailure.rejected(account.name() + " cannot log in to the source ("
                     + RedisConnection.text(replies.get(0)).split(" ", 2)[0]
-                    + "): ACL SETUSER there, or masterauth here");
+                    + "): run ACL SETUSER on the source, or fix masterauth on the replica");
         }
         String ping = RedisConnection.text(replies.get(replies.size() - 3));
         if (ping.startsWith("NOAUTH")) {
-            return ConnectivityFailure.rejected("it lets nobody in without a password, and masterauth isn't set here");
+            return ConnectivityFailure.rejected(
+                    "the source requires a password, but masterauth is not set on the replica");
         }
         if (ping.startsWith("DENIED")) {
             return ConnectivityFailure.rejected(PROTECTED_MODE_MESSAGE);
         }
         if (RedisConnection.text(replies.get(replies.size() - 2)).startsWith("NOPERM")) {
-            return ConnectivityFailure.rejected(
-                    account.name() + " may not replicate there: ACL SETUSER " + account.name() + " +psync +replconf");
+            return ConnectivityFailure.rejected(account.name() + " may not replicate from the source: run ACL SETUSER "
+                    + account.name() + " +psync +replconf");
         }
         return !ownRunId.isEmpty()
                         && RedisConnection.text(replies.get(replies.size() - 1)).contains("run_id:" + ownRunId)
                 ? ConnectivityFailure.unreachable(
-                        server + " leads to the replica itself: 'address' must be one that others reach")
+                        server + " points to the replica itself: 'address' must be reachable from other hosts")
                 : null;
     }
 
     private ConnectivityFailure toFailure(RedisException e) {
         return ConnectivityFailure.rejected(
-                e.hasCode("DENIED") ? PROTECTED_MODE_MESSAGE : server + " refuses replicas: " + e.getMessage());
+                e.hasCode("DENIED") ? PROTECTED_MODE_MESSAGE : server + " rejects replicas: " + e.getMessage());
     }
 }

@@ -153,7 +153,7 @@ public final class RedisEngine implements Engine {
     private void requireComplete(String operation) throws EngineException {
         Problem reason = rebuildProblem();
         if (reason != null) {
-            throw new EngineException(operation + ": refused: " + reason);
+            throw new EngineException(operation + ": rejected: " + reason);
         }
     }
 
@@ -180,7 +180,7 @@ public final class RedisEngine implements Engine {
 
     @Override
     public @Nullable Observation drain(Duration timeout) throws EngineException {
-        requireComplete("refusing new writes");
+        requireComplete("disabling writes");
         // A failed drain enables writes again.
         probe.monitor().writability().beginEnablingWrites();
         try {
@@ -192,13 +192,13 @@ public final class RedisEngine implements Engine {
 
     @Override
     public @Nullable Observation seal(Duration timeout) throws EngineException {
-        requireComplete("stopping the input");
+        requireComplete("stopping replication");
         return operations.seal(deadline(timeout));
     }
 
     @Override
     public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
-        requireComplete("opening writes");
+        requireComplete("enabling writes");
         probe.monitor().writability().beginEnablingWrites();
         try {
             operations.promote(request, leaseValid, deadline(timeout));
@@ -214,7 +214,7 @@ public final class RedisEngine implements Engine {
 
     @Override
     public void follow(FollowRequest request, Duration timeout) throws EngineException {
-        requireComplete("following " + request.source());
+        requireComplete("replicating from " + request.source());
         operations.follow(request, deadline(timeout));
     }
 
@@ -231,7 +231,7 @@ public final class RedisEngine implements Engine {
     @Override
     public @Nullable ErrantTransactions exportErrantTransactions(
             String primaryPosition, Path directory, Duration timeout) throws EngineException {
-        String operation = "saving what only this server holds";
+        String operation = "exporting errant transactions";
         requireComplete(operation);
         return new RdbExporter(settings, slowConnection)
                 .export(probe.monitor().requireKnown(operation), primaryPosition, directory, deadline(timeout));
@@ -241,10 +241,10 @@ public final class RedisEngine implements Engine {
     public void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
         String operation = "rebuilding from " + donor;
         if (donor.equals(settings.address())) {
-            throw new EngineException(operation + ": that is this server itself");
+            throw new EngineException(operation + ": the donor is this server itself");
         }
         if (!rebuilding.compareAndSet(false, true)) {
-            throw new EngineException(operation + ": a rebuild of this server is under way already");
+            throw new EngineException(operation + ": a rebuild of this server is already in progress");
         }
         try {
             new FullResync(settings, slowConnection, marker)
@@ -259,7 +259,7 @@ public final class RedisEngine implements Engine {
     public @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         if (server.equals(settings.address())) {
             return ConnectivityFailure.unreachable(
-                    server + " is the replica's own address, too: each member needs its own");
+                    server + " is also the replica's own address: each member needs a unique address");
         }
         RedisProcess process = probe.monitor().server();
         return process == null || process.process().exitReason() != null

@@ -160,7 +160,7 @@ final class RedisHousekeeper implements AutoCloseable {
     private void abortStuckFailover(RedisProcess server) throws RedisException {
         long since = failoverSinceNanos;
         if (adopted && since != 0 && System.nanoTime() - since > INTERVAL_NANOS) {
-            LOG.warn("ending a FAILOVER that somebody has given and that doesn't come to an end");
+            LOG.warn("aborting a stuck FAILOVER that another client started");
             Object reply = keptAlive
                     .get(0)
                     .exchange(server, System.nanoTime() + CHECK_TIMEOUT_NANOS, RedisConnection.FAILOVER_ABORT)
@@ -347,7 +347,7 @@ final class RedisHousekeeper implements AutoCloseable {
                 : Problem.warning(
                         ProblemCode.REDIS_CHECK_FAILED,
                         Problem.withPeriod("The agent cannot check " + String.join("; ", result.failures())),
-                        "Fix the cause that the error names. The agent retries every 5 s.");
+                        "Fix the cause given in the error. The agent retries every 5 s.");
     }
 
     /** Runs the emergency code paths once without effect, since class loading during a failover costs milliseconds. */

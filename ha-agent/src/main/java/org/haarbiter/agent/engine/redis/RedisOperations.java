@@ -238,7 +238,7 @@ final class RedisOperations {
             // If it was already read-only, a failure of CONFIG SET does not matter.
             RedisConnection.check(replies.get(1));
         }
-        LOG.info("writes refused in {} us", (System.nanoTime() - start) / 1_000);
+        LOG.info("disabled writes in {} us", (System.nanoTime() - start) / 1_000);
         return primary;
     }
 
@@ -251,7 +251,7 @@ final class RedisOperations {
             ReconnectingRedisConnection connection, RedisProcess target, RedisException busy, long deadline)
             throws RedisException {
         String kind = String.valueOf(busy.getMessage()).contains("FUNCTION KILL") ? "FUNCTION" : "SCRIPT";
-        LOG.warn("ending a script of a client: {}", busy.getMessage());
+        LOG.warn("killing a client's script: {}", busy.getMessage());
         Object reply = connection
                 .exchange(target, deadline, new String[] {kind, "KILL"})
                 .get(0);
@@ -266,7 +266,7 @@ final class RedisOperations {
                 return;
             }
             if (System.nanoTime() - deadline > 0) {
-                throw RedisException.noResponse("a script that was told to end goes on");
+                throw RedisException.noResponse("a script is still running after the command to kill it");
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
@@ -294,9 +294,9 @@ final class RedisOperations {
                 }
                 return clients;
             });
-            LOG.info("cut {} clients in {} us", disconnected, (System.nanoTime() - start) / 1_000);
+            LOG.info("disconnected {} clients in {} us", disconnected, (System.nanoTime() - start) / 1_000);
         } catch (RedisException e) {
-            LOG.warn("cutting the clients, whose writes are refused already: {}", e.getMessage());
+            LOG.warn("cannot disconnect the clients, whose writes are already rejected: {}", e.getMessage());
             connectionReset.reset();
         }
     }
@@ -308,7 +308,7 @@ final class RedisOperations {
     }
 
     private @Nullable Observation seal(RedisProcess server, long deadline) throws EngineException {
-        String operation = "stopping the input";
+        String operation = "stopping replication";
         try {
             if (probe.replicaMayBePaused()) {
                 // A paused replica loses its offset when its link closes, and would count as having no data. Unpausing
@@ -351,12 +351,12 @@ final class RedisOperations {
 
     @Nullable
     Observation drain(long deadline) throws EngineException {
-        String operation = "refusing new writes for a switch";
+        String operation = "disabling writes for a switchover";
         Snapshot before;
         try {
             before = readSnapshot(operation, deadline);
         } catch (EngineException e) {
-            throw new EngineException(e.getMessage() + ": nothing was changed, writes are open where they were", e);
+            throw new EngineException(e.getMessage() + "; nothing was changed, so writes were not disabled", e);
         }
         if (!before.info().primary() || before.config().isDrained()) {
             return probe.toObservation(before.server(), before.responses());
@@ -384,8 +384,9 @@ final class RedisOperations {
             throw toEngineException(
                     operation,
                     e.kind() == RedisException.Kind.NO_RESPONSE || e.hasCode("BUSY")
-                            ? RedisException.noResponse(e.getMessage()
-                                    + ": a script or another long command holds it up; writes are open again")
+                            ? RedisException.noResponse(
+                                    e.getMessage()
+                                            + ": a script or another long-running command is blocking the server; writes are enabled again")
                             : e);
         }
     }
@@ -414,7 +415,7 @@ final class RedisOperations {
 
     private void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, long deadline)
             throws EngineException {
-        String operation = "opening writes";
+        String operation = "enabling writes";
         Snapshot snapshot = awaitPosition(operation, request.targetPosition(), deadline);
         boolean replica = !snapshot.info().primary();
         String[] configCommand =
@@ -426,8 +427,8 @@ final class RedisOperations {
                 commandConnection.run(snapshot.server(), deadline, configCommand);
             }
             if (!leaseValid.getAsBoolean()) {
-                throw new EngineException(operation + ": the permission for epoch " + request.epoch()
-                        + " has run out: writes stay closed");
+                throw new EngineException(
+                        operation + ": the lease for epoch " + request.epoch() + " has expired; writes stay disabled");
             }
             sent = true;
             // Do not resend after a connection loss: the lease check does not cover a retry.
@@ -443,8 +444,7 @@ final class RedisOperations {
                     && snapshot.server().process().pollExit() == null) {
                 exitHandler.kill(
                         snapshot.server().process(),
-                        "an order to open writes wasn't answered in time, and might be carried out when there is no"
-                                + " permission any more");
+                        "a command to enable writes timed out, and might be executed after the lease expires");
             }
             throw toEngineException(operation, e);
         }
@@ -459,7 +459,7 @@ final class RedisOperations {
         boolean[] tried = {false};
         return conn -> {
             if (tried[0]) {
-                throw RedisException.lost("the connection ended with an order to open writes on its way");
+                throw RedisException.lost("the connection was lost while a command to enable writes was in flight");
             }
             tried[0] = true;
             return callback.call(conn);
@@ -477,8 +477,8 @@ final class RedisOperations {
                 return snapshot;
             }
             if (System.nanoTime() - deadline > 0) {
-                throw new EngineException(operation + ": it has '" + position + "' of the history (must have '"
-                        + targetPosition + "'" + (loaded ? ")" : ", and be without a copy or a file to be read)"));
+                throw new EngineException(operation + ": the server is at position '" + position + "' (must reach '"
+                        + targetPosition + "'" + (loaded ? ")" : " and finish syncing or loading)"));
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
@@ -489,8 +489,8 @@ final class RedisOperations {
         Snapshot snapshot = readSnapshot(operation, deadline);
         int actual = snapshot.config().requiredAcks();
         if (actual != expectedAcks) {
-            throw new EngineException(operation + ": it is " + actual + " (must be " + expectedAcks
-                    + " still): somebody else has changed it");
+            throw new EngineException(operation + ": it is " + actual + " (expected " + expectedAcks
+                    + "): the setting was changed outside the arbiter");
         }
         run(operation, snapshot.server(), deadline, new String[] {
             "CONFIG", "SET", "min-replicas-to-write", Integer.toString(requiredAcks)
@@ -498,7 +498,7 @@ final class RedisOperations {
     }
 
     void finishPromotion(long deadline) throws EngineException {
-        run("ending a pause of clients", monitor.requireAlive(), deadline, UNPAUSE);
+        run("unpausing clients", monitor.requireAlive(), deadline, UNPAUSE);
     }
 
     private void run(String operation, RedisProcess server, long deadline, String[]... commands)
@@ -513,7 +513,7 @@ final class RedisOperations {
     // Replication.
 
     void follow(FollowRequest request, long deadline) throws EngineException {
-        String operation = "following " + request.source();
+        String operation = "replicating from " + request.source();
         Snapshot snapshot = readSnapshot(operation, deadline);
         boolean primary = snapshot.info().primary();
         List<String[]> commands = new ArrayList<>();

@@ -133,11 +133,11 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 throw ProbeException.notListening(
                         monitor.server() != null
                                 ? String.valueOf(e.getMessage())
-                                : "nobody listens at " + settings.address() + " (" + e.getMessage()
+                                : "no server is listening at " + settings.address() + " (" + e.getMessage()
                                         + "): start the server");
             } catch (IOException e) {
                 checkConnectionLimit(deadlineNanos);
-                throw ProbeException.unreachable("can't connect to " + settings.address() + ": " + e.getMessage());
+                throw ProbeException.unreachable("cannot connect to " + settings.address() + ": " + e.getMessage());
             }
             probeConnection = connection;
         }
@@ -171,7 +171,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private static ProbeException atConnectionLimit(String error) {
         return ProbeException.loginRejected(
                 ServerState.REJECTING,
-                "it turns new connections away, the agent's too (" + error + "): raise maxclients");
+                "the server rejects new connections, including the agent's (" + error + "): raise maxclients");
     }
 
     private void login(RedisConnection connection, long deadlineNanos) throws ProbeException {
@@ -185,9 +185,9 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                     ? atConnectionLimit(String.valueOf(e.getMessage()))
                     : ProbeException.loginRejected(
                             ServerState.UNKNOWN,
-                            "the agent can't log in as " + settings.agent().user() + " (" + e.code()
+                            "the agent cannot log in as " + settings.agent().user() + " (" + e.code()
                                     + "): check user and password in " + settings.credentialsFile()
-                                    + ", or ACL SETUSER "
+                                    + ", or run ACL SETUSER "
                                     + settings.agent().user() + " on >PASSWORD");
         }
     }
@@ -237,27 +237,28 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             }
             if (!isServer(pid, info.instance().processId())) {
                 throw unidentifiedProcess(
-                        "process " + pid + ", which INFO names, is not a Redis or Valkey server here: run the"
-                                + " agent in the server's pid namespace, or give the server's own Unix socket in 'socket'");
+                        "process " + pid + ", which INFO reports, is not a Redis or Valkey server on this host: run the"
+                                + " agent in the server's pid namespace, or set 'socket' to the server's own Unix socket");
             }
             ServerProcess process = ServerProcess.of(pid);
             if (!isListening(process)) {
                 process.close();
                 throw unidentifiedProcess(
                         socket == null
-                                ? "process " + pid + ", which INFO names, doesn't listen at " + settings.address()
-                                        + ": give the server's Unix socket in 'socket'"
-                                : "the server of " + socket + " doesn't listen at port "
+                                ? "process " + pid + ", which INFO reports, does not listen at " + settings.address()
+                                        + ": set 'socket' to the server's Unix socket"
+                                : "the server at " + socket + " does not listen on port "
                                         + settings.address().port()
-                                        + ": 'address' must have its own port, not that of a mapping");
+                                        + ": 'address' must use the server's own port, not a mapped one");
             }
             if (known != null && known.instance().equals(process.instance()) && !monitor.isAlive()) {
                 process.close();
-                throw ProbeException.connectionLost("its sockets take connections until its memory is freed");
+                throw ProbeException.connectionLost(
+                        "the exiting server's sockets accept connections until its memory is freed");
             }
             attach(new RedisProcess(process, info.instance().id()));
         } catch (IOException e) {
-            throw unidentifiedProcess("its process isn't known: " + e.getMessage());
+            throw unidentifiedProcess("cannot identify the server's process: " + e.getMessage());
         }
     }
 
@@ -367,7 +368,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                     ProblemCode.REDIS_REPLICA_DIVERGED,
                     "Replicated commands failed on this server (" + failedCommands
                             + "), so its data differs from the primary's. It is promoted last.",
-                    "Fix the cause that the server's log names, then run hactl fence and hactl rebuild."));
+                    "Fix the cause given in the server's log, then run hactl fence and hactl rebuild."));
         }
         replicaMayBePaused = !info.primary() && info.clients().blocked() > 0;
         housekeeper.setFailingOver(info.role().failingOver());
@@ -397,8 +398,8 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         if (info.loading()) {
             state = ServerState.STARTING;
             detail = info.syncing()
-                    ? "it reads the copy that " + info.source() + " has sent"
-                    : "it reads its data from the disk";
+                    ? "the server is loading the full resync from " + info.source()
+                    : "the server is loading its data from disk";
         } else if (disk != null) {
             state = disk.state();
             detail = disk.detail();
@@ -471,11 +472,11 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             return maxClientsMessage;
         }
         if (stopsOnFailedSnapshot(info, config)) {
-            return "it refuses writes (MISCONF): the last snapshot couldn't be written; its log says why (no room, or no"
-                    + " right to write in its directory)";
+            return "the server rejects writes (MISCONF): the last snapshot failed; see its log (disk full or"
+                    + " permission denied in its directory)";
         }
         return info.persistence().aofEnabled() && info.persistence().aofFailed()
-                ? "it refuses writes (MISCONF): its append-only file can't be written; its log says why"
+                ? "the server rejects writes (MISCONF): it cannot write its append-only file; see its log"
                 : null;
     }
 
@@ -497,7 +498,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private ProbeException toProbeException(RedisException e) {
         String message = String.valueOf(e.getMessage());
         return switch (e.kind()) {
-            case CONNECTION_LOST -> ProbeException.connectionLost("the agent's connection ended: " + message);
+            case CONNECTION_LOST -> ProbeException.connectionLost("the agent's connection was lost: " + message);
             case NO_RESPONSE -> {
                 attachUnresponsiveProcess();
                 yield ProbeException.timeout(message);
@@ -506,11 +507,11 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 e.hasCode("BUSY")
                         ? ProbeException.rejected(
                                 ServerState.REJECTING,
-                                "it is busy with a script and refuses everything else (" + message + ")")
+                                "the server is busy with a script and rejects all other commands (" + message + ")")
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,
                                 message.contains("ERR syntax error")
-                                        ? "it is older than Redis 7.0 (must be 7.0 or newer): upgrade the server"
+                                        ? "the server is older than Redis 7.0 (must be 7.0 or newer): upgrade it"
                                         : AclRequirements.rejectionProblem(
                                                         "INFO",
                                                         "",
@@ -539,7 +540,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 attach(new RedisProcess(process, ""));
             }
         } catch (IOException e) {
-            LOG.debug("looking for a server that doesn't answer: {}", e.toString());
+            LOG.debug("cannot identify the process of an unresponsive server: {}", e.toString());
         }
     }
 

@@ -81,7 +81,7 @@ public record RedisSettings(
                     COMMAND_NAME.matcher(renamed).matches(),
                     "renamed-commands",
                     "'" + renamed + "' for " + original,
-                    "must be the server's name of it: the agent can't do without");
+                    "must be the command's name on the server, since the agent requires it");
             names.put(command, renamed);
         });
         return names;

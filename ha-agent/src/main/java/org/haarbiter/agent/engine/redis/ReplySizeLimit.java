@@ -48,7 +48,7 @@ final class ReplySizeLimit {
             }
         }
         if (!valid) {
-            throw new IOException("it answers with more than was asked (is it a Redis server?)");
+            throw new IOException("the response is invalid or larger than expected (is it a Redis server?)");
         }
     }
 

@@ -121,7 +121,7 @@ final class ResumableSocket extends Socket {
             try {
                 int count = in.read(buffer);
                 if (count < 0) {
-                    throw new EOFException("the server ended the connection");
+                    throw new EOFException("the server closed the connection");
                 }
                 position = 0;
                 limit = count;
@@ -134,7 +134,7 @@ final class ResumableSocket extends Socket {
         @Override
         public int read(byte[] target, int offset, int length) throws IOException {
             if (!fill()) {
-                throw new SocketTimeoutException("the rest of an answer didn't come in time");
+                throw new SocketTimeoutException("timed out reading the rest of a response");
             }
             // Return at most one line: Jedis has its own buffer, and bytes of the next reply held there would be
             // invisible to awaitInput.

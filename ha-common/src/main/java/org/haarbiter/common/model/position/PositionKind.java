@@ -44,7 +44,7 @@ public enum PositionKind {
     /** Why groups of this kind cannot be lossless; null if they can. */
     public @Nullable String losslessUnsupportedReason() {
         return maxRequiredAcks() == 0 && !streamed()
-                ? "the server acknowledges writes without waiting for replicas, so its group can't be lossless (must be bounded"
+                ? "the server acknowledges writes without waiting for replicas, so its group cannot be lossless (must be bounded"
                         + " or available)"
                 : null;
     }
@@ -60,7 +60,8 @@ public enum PositionKind {
         }
         return count == 0 || streamed()
                 ? "writes need no replica"
-                : "writes are refused with fewer than " + count + (count == 1 ? " replica" : " replicas") + " attached";
+                : "writes are rejected with fewer than " + count + (count == 1 ? " replica" : " replicas")
+                        + " attached";
     }
 
     /** The unit that {@link Position#transactions} counts. */

@@ -36,7 +36,7 @@ public final class ReplicationOffset implements Position {
     static ReplicationOffset parse(String text) {
         if (text.length() > MAX_LENGTH) {
             throw new IllegalArgumentException("replication offset: " + text.length() + " characters (must be at most "
-                    + MAX_LENGTH + ": a server knows two histories)");
+                    + MAX_LENGTH + ": a server records only two histories)");
         }
         List<Part> parts = new ArrayList<>();
         String[] fields = text.isBlank() ? new String[0] : text.split(",", -1);
@@ -54,7 +54,7 @@ public final class ReplicationOffset implements Position {
             long to = Long.parseLong(range.substring(dash + 1));
             if (after < 0 || to < after) {
                 throw new IllegalArgumentException("replication offset: '" + fields[i] + "' in '" + text
-                        + "' (must not end before it begins; a history goes on where the older one ended)");
+                        + "' (must not end before it begins; a history starts where the previous one ended)");
             }
             if (to > after) {
                 parts.add(0, new Part(id, after, to));

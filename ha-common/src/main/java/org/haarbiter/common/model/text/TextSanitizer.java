@@ -44,7 +44,7 @@ public final class TextSanitizer {
      * token.
      */
     public static String redactTlsRecord(String text) {
-        return TLS_RECORD.matcher(text).replaceAll("$1 (TLS is set at one end only)");
+        return TLS_RECORD.matcher(text).replaceAll("$1 (TLS is enabled on only one side)");
     }
 
     /** Truncates the text to {@code maxLength} characters (4 or more), including a trailing ellipsis. */

@@ -43,7 +43,7 @@ public final class AddressCommands {
                         lastReport == null || !snapshot.isFresh(name)
                                 ? "the agent of " + name + " is unreachable, so " + move.to() + " cannot be confirmed"
                                 : "the agent of " + name + " reports "
-                                        + lastReport.report().address() + ", and no move to " + move.to());
+                                        + lastReport.report().address() + ", not a move to " + move.to());
             }
             for (Member other : group.members().values()) {
                 if (!other.name().equals(name) && addressAfter(moves, other).equals(move.to())) {

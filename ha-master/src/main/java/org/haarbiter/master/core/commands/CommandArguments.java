@@ -51,7 +51,7 @@ public final class CommandArguments {
     /** Checks the site of a command, which must not name a group as well. */
     static void checkSite(@Nullable SiteSpec site, @Nullable String group) {
         if (site != null) {
-            check("group", group == null ? null : "'" + group + "' (must be missing where a site is given)");
+            check("group", group == null ? null : "'" + group + "' (must be omitted if a site is given)");
             check("site: name", site.name().isEmpty() ? "missing" : null);
         }
     }
@@ -66,8 +66,7 @@ public final class CommandArguments {
         check("group", NameSyntax.groupNameError(command.group()));
         if (!NameSyntax.NAME.matcher(spec.engine()).matches()) {
             throw new InvalidCommandException(
-                    "engine",
-                    "'" + spec.engine() + "' (must be the word that the group's agents have in their settings)");
+                    "engine", "'" + spec.engine() + "' (must match 'engine' in the settings of the group's agents)");
         }
         positionKind(spec);
         memberAddresses(spec);
@@ -128,7 +127,7 @@ public final class CommandArguments {
 
     /** Returns the records to set, with the name in lower case and the type in upper case. */
     public static StaticRecords recordsToSet(AdminCommand.SetRecords command) {
-        check("values", command.records().values().isEmpty() ? "none (must be one at least)" : null);
+        check("values", command.records().values().isEmpty() ? "none (must be at least one)" : null);
         return records(command.records(), command.records().ttlSeconds());
     }
 
@@ -155,7 +154,7 @@ public final class CommandArguments {
         check("group", NameSyntax.groupNameError(name));
         if (!name.equals(name.toLowerCase(Locale.ROOT))) {
             throw new InvalidCommandException(
-                    "group", "'" + name + "' (must be in small letters: the DNS doesn't tell them apart)");
+                    "group", "'" + name + "' (must be lower case, because DNS names are case-insensitive)");
         }
         EndpointGroupSpec.Check checkSpec = spec.check();
         EndpointCheck check = new EndpointCheck(

@@ -148,9 +148,9 @@ public final class CommandTable {
                     return CommandValidator.rejectNotAdopted(snapshot);
                 }
                 if (group.epoch() != expectedEpoch) {
-                    return CommandOutcome.rejected("it was planned at epoch " + expectedEpoch + ", and group '"
+                    return CommandOutcome.rejected("the plan was made at epoch " + expectedEpoch + ", but group '"
                             + group.name() + "' is at epoch " + group.epoch() + " with primary " + group.primary()
-                            + " (hactl plan " + group.name() + " makes a new plan)");
+                            + " (run hactl plan " + group.name() + " for a new plan)");
                 }
             }
             return validator.apply(snapshot, command);

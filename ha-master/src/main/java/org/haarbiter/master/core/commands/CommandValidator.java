@@ -35,7 +35,7 @@ public final class CommandValidator {
     public static @Nullable CommandOutcome precheck(
             ClusterState state, SortedSet<String> groups, AdminCommand command, String group) {
         if (command.reason().isBlank()) {
-            return CommandOutcome.rejected("a reason is needed (--reason)");
+            return CommandOutcome.rejected("a reason is required (--reason)");
         }
         boolean allowsUnknownGroup = command instanceof AdminCommand.RegisterGroup
                 || command instanceof AdminCommand.ReserveGroup
@@ -55,7 +55,7 @@ public final class CommandValidator {
     }
 
     static CommandOutcome rejectNotAdopted(GroupSnapshot snapshot) {
-        return CommandOutcome.rejected("group '" + snapshot.name() + "' isn't adopted");
+        return CommandOutcome.rejected("group '" + snapshot.name() + "' is not adopted");
     }
 
     /** Returns a rejection if the group is not adopted or its log is outdated; otherwise null. */
@@ -65,7 +65,8 @@ public final class CommandValidator {
         }
         return LogRecovery.isOutdated(snapshot)
                 ? CommandOutcome.rejected("the agents of group '" + snapshot.name()
-                        + "' know decisions that the masters' log lacks (hactl why " + snapshot.name() + ")")
+                        + "' report decisions that are missing from the masters' log (hactl why " + snapshot.name()
+                        + ")")
                 : null;
     }
 
@@ -77,7 +78,7 @@ public final class CommandValidator {
                 : CommandOutcome.accepted(
                         new FleetEntries.NoteAdded(
                                 group.name(), epoch, command.actor(), command.reason(), snapshot.timestampMillis()),
-                        "noted at switch " + epoch + " of group '" + group.name() + "'");
+                        "note added to switch " + epoch + " of group '" + group.name() + "'");
     }
 
     static CommandOutcome pause(GroupSnapshot snapshot, AdminCommand.Pause command) {
@@ -103,11 +104,12 @@ public final class CommandValidator {
     static CommandOutcome acknowledge(GroupSnapshot snapshot, Group group, AdminCommand command) {
         int failovers = group.history().consecutiveFailovers().count();
         return failovers == 0
-                ? CommandOutcome.rejected("group '" + group.name() + "' has no failover that isn't acknowledged")
+                ? CommandOutcome.rejected("group '" + group.name() + "' has no unacknowledged failover")
                 : CommandOutcome.accepted(
                         new FleetEntries.FailoversAcknowledged(
                                 group.name(), command.actor(), command.reason(), snapshot.timestampMillis()),
-                        "the failovers of group '" + group.name() + "' are acknowledged (" + failovers + " in a row)");
+                        "the failovers of group '" + group.name() + "' are acknowledged (" + failovers
+                                + " consecutive)");
     }
 
     static CommandOutcome resume(GroupSnapshot snapshot, AdminCommand.Resume command) {
@@ -120,7 +122,7 @@ public final class CommandValidator {
                 : group.maintenance().pause();
         String subject = group == null ? "the fleet" : "group '" + group.name() + "'";
         return existing == null
-                ? CommandOutcome.rejected(subject + " isn't paused")
+                ? CommandOutcome.rejected(subject + " is not paused")
                 : CommandOutcome.accepted(
                         new FleetEntries.Resumed(
                                 snapshot.name(), command.actor(), command.reason(), snapshot.timestampMillis()),
@@ -138,8 +140,8 @@ public final class CommandValidator {
             return CommandOutcome.rejected(result.problem());
         }
         return after.equals(before)
-                ? CommandOutcome.rejected(
-                        "group '" + group.name() + "' promises that already: " + before.describe(group.positionKind()))
+                ? CommandOutcome.rejected("group '" + group.name() + "' already has this policy: "
+                        + before.describe(group.positionKind()))
                 : CommandOutcome.accepted(
                         new PolicyEntries.PolicyChanged(
                                 group.name(),
@@ -166,7 +168,8 @@ public final class CommandValidator {
         DrillPolicy drills = modes.drills() == null ? before.drills() : modes.drills();
         String problem = Policy.problem(durability, maxLagMillis, maxLagTransactions, priority);
         if (problem == null && drills == DrillPolicy.KILL && kind.streamed()) {
-            problem = "drills kill isn't for clusters, which outlive the loss of a node (must be none or switchover)";
+            problem =
+                    "drills: kill is not supported for clustered members, which survive the loss of a node (must be none or switchover)";
         }
         if (problem == null) {
             problem = durability == Durability.BOUNDED
@@ -191,9 +194,8 @@ public final class CommandValidator {
         String name = snapshot.name();
         Group group = snapshot.group();
         if (group != null) {
-            return CommandOutcome.rejected("group '" + name + "' is adopted already, with primary " + group.primary()
-                    + " ("
-                    + group.primaryMember().address() + "; what it promises can be changed: hactl group edit " + name
+            return CommandOutcome.rejected("group '" + name + "' is already adopted, with primary " + group.primary()
+                    + " (" + group.primaryMember().address() + "; to change its policy: hactl group edit " + name
                     + " --reason ...)");
         }
         PositionKind kind = CommandArguments.positionKind(command.registration());
@@ -216,10 +218,11 @@ public final class CommandValidator {
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis())),
-                        "group '" + name + "' is adopted, " + policy.describe(kind)
-                                + ", once the agents of "
+                        "group '" + name + "' will be adopted, " + policy.describe(kind) + ", once the agents of "
                                 + RegisteredGroup.describe(members) + " report"
-                                + (snapshot.fleet().registered() == null ? "" : " (expected otherwise before)"));
+                                + (snapshot.fleet().registered() == null
+                                        ? ""
+                                        : " (replaces the earlier registration)"));
     }
 
     static CommandOutcome delete(GroupSnapshot snapshot, AdminCommand command) {
@@ -230,24 +233,26 @@ public final class CommandValidator {
             members.addAll(snapshot.reports().keySet());
             String stillActive = whyStillActive(snapshot, members);
             return stillActive != null
-                    ? CommandOutcome.rejected("group '" + name + "' can't be forgotten: " + stillActive)
+                    ? CommandOutcome.rejected("group '" + name + "' cannot be deleted: " + stillActive)
                     : CommandOutcome.accepted(
                             new MemberEntries.GroupDeleted(
                                     name, group.epoch(), command.actor(), command.reason(), snapshot.timestampMillis()),
-                            "group '" + name + "' is forgotten, and its names leave the DNS");
+                            "group '" + name + "' is deleted; its DNS records will be removed");
         }
         if (!snapshot.fleet().ownerCluster().isEmpty()) {
             return MoveCommands.delete(snapshot, command);
         }
         return snapshot.fleet().registered() == null
                 ? CommandOutcome.rejected(
-                        "group '" + name + "' isn't adopted, and is known because its agents report it: it leaves"
-                                + " the list ten minutes after the last of them has stopped")
+                        "group '" + name
+                                + "' is not adopted and is listed only because its agents report it; it expires ten minutes after the last agent stops")
                 : CommandOutcome.accepted(
                         new MemberEntries.GroupDeleted(
                                 name, 0, command.actor(), command.reason(), snapshot.timestampMillis()),
-                        "group '" + name + "' is expected no more"
-                                + (snapshot.reports().isEmpty() ? "" : "; it is adopted by what its agents report"));
+                        "group '" + name + "' is no longer registered"
+                                + (snapshot.reports().isEmpty()
+                                        ? ""
+                                        : "; it will be adopted based on its agents' reports"));
     }
 
     /**
@@ -258,13 +263,13 @@ public final class CommandValidator {
         List<String> reporting = members.stream().filter(snapshot::isFresh).toList();
         if (!reporting.isEmpty()) {
             return (reporting.size() == 1 ? "the agent of " : "agents of ") + String.join(", ", reporting)
-                    + (reporting.size() == 1 ? " reports" : " report")
-                    + ", and would bring it back at once (stop ha-agent there for good first)";
+                    + (reporting.size() == 1 ? " still reports" : " still report")
+                    + " and would add it again immediately (first stop ha-agent there permanently)";
         }
         return members.stream()
                         .allMatch(member -> snapshot.isUnreachable(member)
                                 && !snapshot.agents().activeClusters().contains(member))
                 ? null
-                : "it isn't known yet whether its agents have stopped (ask again in a few seconds)";
+                : "it is not known yet whether its agents have stopped (retry in a few seconds)";
     }
 }

@@ -47,8 +47,8 @@ public final class DnsCommands {
 
     static CommandOutcome raiseEpoch(GroupSnapshot snapshot, Group group, AdminCommand.RaiseEpoch command) {
         if (command.dnsEpoch() <= group.epoch() || command.dnsEpoch() > EpochReports.MAX_EPOCH) {
-            return CommandOutcome.rejected("the DNS holds epoch " + command.dnsEpoch() + " of group '" + group.name()
-                    + "' (must be " + (group.epoch() + 1) + " to " + EpochReports.MAX_EPOCH + " to be overtaken)");
+            return CommandOutcome.rejected("DNS has epoch " + command.dnsEpoch() + " for group '" + group.name()
+                    + "' (must be " + (group.epoch() + 1) + " to " + EpochReports.MAX_EPOCH + " to be superseded)");
         }
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
@@ -87,7 +87,7 @@ public final class DnsCommands {
         }
         if (after.equals(before)) {
             return CommandOutcome.rejected(
-                    "traffic class '" + name + "' of group '" + group.name() + "': " + after.describe() + " already");
+                    "traffic class '" + name + "' of group '" + group.name() + "' is unchanged: " + after.describe());
         }
         for (String pin : after.pinnedMembers()) {
             if (!group.members().containsKey(pin)) {
@@ -97,7 +97,7 @@ public final class DnsCommands {
         if (before == null && group.dns().classes().size() >= TrafficClass.MAX_PER_GROUP) {
             return CommandOutcome.rejected("group '" + group.name() + "' has "
                     + group.dns().classes().size()
-                    + " traffic classes, those included whose names are still to go from the DNS (at most "
+                    + " traffic classes, including removed ones that still have DNS records (at most "
                     + TrafficClass.MAX_PER_GROUP + ")");
         }
         return CommandOutcome.accepted(

@@ -31,7 +31,7 @@ final class EndpointCommands {
     }
 
     private static CommandOutcome unknownGroup(ClusterState state, String name) {
-        return CommandOutcome.rejected("no group of endpoints '" + name + "'"
+        return CommandOutcome.rejected("no endpoint group '" + name + "'"
                 + (state.endpoints().isEmpty()
                         ? " (there is none)"
                         : " (known: " + String.join(", ", state.endpoints().keySet()) + ")"));
@@ -57,15 +57,15 @@ final class EndpointCommands {
                 .sum();
         int total = otherCount + desired.endpoints().size();
         if (problem == null && total > EndpointGroup.MAX_TOTAL_ENDPOINTS) {
-            problem = "endpoints: " + total + " with those of other groups (must be at most "
-                    + EndpointGroup.MAX_TOTAL_ENDPOINTS + " in all)";
+            problem = "endpoints: " + total + " including those of other groups (must be at most "
+                    + EndpointGroup.MAX_TOTAL_ENDPOINTS + " in total)";
         }
         EndpointGroup after = desired.mergedWith(before, before == null ? 0 : before.setIndex(), timestampMillis);
         if (problem == null) {
             problem = after.problem();
         }
         if (problem == null && after.equals(before)) {
-            problem = "the group of endpoints '" + command.group() + "' is that already";
+            problem = "endpoint group '" + command.group() + "' already has these settings";
         }
         return problem != null
                 ? CommandOutcome.rejected(problem)
@@ -106,12 +106,11 @@ final class EndpointCommands {
         return CommandOutcome.accepted(
                 new DnsEntries.EndpointOverridden(
                         group.name(), endpoint, override, command.actor(), command.reason(), timestampMillis),
-                endpoint + " is " + (desired == null ? "left to the checks again" : desired.describe()) + "; '"
-                        + group.name()
-                        + "' leads to " + String.join(", ", after.served())
+                endpoint + " is " + (desired == null ? "controlled by health checks again" : desired.describe()) + "; '"
+                        + group.name() + "' resolves to " + String.join(", ", after.served())
                         + (desired != null && desired.excludes() && eligibleCount < group.minHealthy()
                                 ? ". That is fewer than min-healthy, " + group.minHealthy()
-                                        + ": nobody more is taken out by the checks"
+                                        + ", so health checks will remove no further endpoints"
                                 : ""));
     }
 
@@ -136,16 +135,18 @@ final class EndpointCommands {
         boolean drained = current == CheckedEndpoint.OverrideMode.DRAINED;
         return switch (action) {
             case UNDRAIN ->
-                drained ? null : endpoint + " isn't drained" + (current == null ? "" : ", it is " + current.describe());
+                drained
+                        ? null
+                        : endpoint + " is not drained" + (current == null ? "" : "; it is " + current.describe());
             case CLEAR ->
-                current == null || drained ? endpoint + " isn't held" + (drained ? ", it is drained" : "") : null;
-            case DRAIN -> drained ? endpoint + " is drained already" : null;
+                current == null || drained
+                        ? endpoint + " is not forced up or down" + (drained ? "; it is drained" : "")
+                        : null;
+            case DRAIN -> drained ? endpoint + " is already drained" : null;
             case FREEZE, FORCE_UP, FORCE_DOWN ->
                 drained
                         ? endpoint + " is drained (undrain it first)"
-                        : current != null && current == desired
-                                ? endpoint + " is " + current.describe() + " already"
-                                : null;
+                        : current != null && current == desired ? endpoint + " is already " + current.describe() : null;
         };
     }
 }

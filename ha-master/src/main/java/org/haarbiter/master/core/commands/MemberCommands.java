@@ -52,11 +52,11 @@ final class MemberCommands {
         }
         String stillActive = CommandValidator.whyStillActive(snapshot, new TreeSet<>(List.of(name)));
         if (stillActive != null) {
-            return CommandOutcome.rejected(name + " can't be removed: " + stillActive);
+            return CommandOutcome.rejected(name + " cannot be removed: " + stillActive);
         }
         for (Map.Entry<String, TrafficClass> entry : group.dns().classes().entrySet()) {
             if (entry.getValue().pinnedMembers().contains(name)) {
-                return CommandOutcome.rejected(name + " can't be removed: traffic class '" + entry.getKey()
+                return CommandOutcome.rejected(name + " cannot be removed: traffic class '" + entry.getKey()
                         + "' is pinned to it (first: hactl class remove " + group.name() + " " + entry.getKey()
                         + " --reason ...)");
             }
@@ -68,15 +68,15 @@ final class MemberCommands {
             if (primary == null
                     || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
                     || !snapshot.reportedInCurrentTerm(primary)) {
-                return CommandOutcome.rejected(name + " can't be removed while " + group.primary()
-                        + " isn't well: it may have acknowledged what no other replica has (hactl why " + group.name()
-                        + ")");
+                return CommandOutcome.rejected(name + " cannot be removed while " + group.primary()
+                        + " is unhealthy: it may have acknowledged writes that no other replica has (hactl why "
+                        + group.name() + ")");
             }
             if (primary.report().syncReplicas() > otherReplicas) {
-                return CommandOutcome.rejected(name + " can't be removed: "
-                        + primary.report().syncReplicas()
-                        + " servers acknowledge writes of " + group.primary() + ", and without " + name
-                        + " the group has " + otherReplicas + " replica(s) (stop the server of " + name + " first)");
+                return CommandOutcome.rejected(name + " cannot be removed: "
+                        + primary.report().syncReplicas() + " sync replica(s) are attached to " + group.primary()
+                        + ", and without " + name + " the group has " + otherReplicas
+                        + " replica(s) (stop the server of " + name + " first)");
             }
             floor = primary.report().received();
         }
@@ -89,8 +89,8 @@ final class MemberCommands {
                         command.actor(),
                         command.reason(),
                         snapshot.timestampMillis()),
-                name + " is no member of group '" + group.name() + "' any more"
-                        + (otherReplicas > 0 ? "" : "; nobody follows " + group.primary() + " now"));
+                name + " is no longer a member of group '" + group.name() + "'"
+                        + (otherReplicas > 0 ? "" : "; " + group.primary() + " now has no replicas"));
     }
 
     static CommandOutcome fence(GroupSnapshot snapshot, Group group, AdminCommand.Fence command) {
@@ -102,7 +102,7 @@ final class MemberCommands {
         OperatorOverrides.Fenced existing =
                 group.maintenance().overrides().fenced().get(name);
         if (existing != null) {
-            return CommandOutcome.rejected(name + " is out of service already, " + existing.describe());
+            return CommandOutcome.rejected(name + " is already out of service, " + existing.describe());
         }
         if (name.equals(group.primary())) {
             return CommandOutcome.rejected(name + " is the primary of group '" + group.name()
@@ -122,12 +122,11 @@ final class MemberCommands {
                 && lastReport.report().receiving()
                 && primary != null
                 && primary.report().syncReplicas() - 1 < group.requiredAcks()) {
-            return CommandOutcome.rejected("without " + name + " writes of " + group.primary() + " would wait: "
-                    + group.requiredAcks() + " replica(s) must acknowledge each, and "
-                    + (primary.report().syncReplicas() - 1)
-                    + " would be left (first bring another one up"
+            return CommandOutcome.rejected("without " + name + ", writes on " + group.primary() + " would block: "
+                    + group.requiredAcks() + " ack(s) are required, and "
+                    + (primary.report().syncReplicas() - 1) + " sync replica(s) would remain (first add another replica"
                     + (group.policy().onNoSyncReplica() == NoSyncReplicaPolicy.BLOCK
-                            ? ", or let writes go on without: hactl group set " + group.name()
+                            ? ", or allow writes without acks: hactl group set " + group.name()
                                     + " --on-no-sync-replica degrade --reason ...)"
                             : ")"));
         }
@@ -137,8 +136,8 @@ final class MemberCommands {
                 && group.isLosslessByAcks()
                 && GoalPlanner.caughtUpReplicasWithout(snapshot, name)
                         < Math.min(group.requiredAcks(), group.replicas().size() - 1)) {
-            return CommandOutcome.rejected("without " + name + " writes of " + group.primary()
-                    + " would wait until another replica has caught up (ask again then)");
+            return CommandOutcome.rejected("without " + name + ", writes on " + group.primary()
+                    + " would block until another replica has caught up (retry then)");
         }
         boolean hasOtherCandidate = snapshot.reachableReplicas().stream()
                 .anyMatch(replica -> !replica.name().equals(name) && EligibilityCheck.isElectable(snapshot, replica));
@@ -153,7 +152,7 @@ final class MemberCommands {
                 name + " is taken out of service"
                         + (hasOtherCandidate
                                 ? ""
-                                : "; nobody else could take over now if " + group.primary() + " failed"));
+                                : "; no other member could be promoted if " + group.primary() + " failed"));
     }
 
     static CommandOutcome unfence(GroupSnapshot snapshot, Group group, AdminCommand.Unfence command) {
@@ -168,10 +167,10 @@ final class MemberCommands {
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis()),
-                        command.member() + " may serve again, once its history is known to be part of the primary's")
-                : CommandOutcome.rejected(command.member() + " of group '" + group.name()
-                        + "' isn't out of service by anybody's order (hactl why " + group.name()
-                        + " says what keeps it away)");
+                        command.member() + " may serve again once it is verified to have no errant transactions")
+                : CommandOutcome.rejected(
+                        command.member() + " of group '" + group.name() + "' is not fenced by an operator (hactl why "
+                                + group.name() + " shows why it is out of sync)");
     }
 
     static CommandOutcome startDowntime(GroupSnapshot snapshot, Group group, AdminCommand.StartDowntime command) {
@@ -200,8 +199,8 @@ final class MemberCommands {
                         command.reason(),
                         snapshot.timestampMillis(),
                         command.durationMillis()),
-                member + " is under maintenance for " + command.durationMillis() / 1_000 + " s"
-                        + (hasOtherCandidate ? "" : "; meanwhile nobody could take over from " + group.primary()));
+                member + " is in downtime for " + command.durationMillis() / 1_000 + " s"
+                        + (hasOtherCandidate ? "" : "; meanwhile no member could take over from " + group.primary()));
     }
 
     static CommandOutcome endDowntime(GroupSnapshot snapshot, Group group, AdminCommand.EndDowntime command) {
@@ -213,8 +212,8 @@ final class MemberCommands {
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis()),
-                        command.member() + " is under maintenance no more")
-                : CommandOutcome.rejected(command.member() + " of group '" + group.name() + "' isn't under maintenance"
+                        command.member() + " is no longer in downtime")
+                : CommandOutcome.rejected(command.member() + " of group '" + group.name() + "' is not in downtime"
                         + (group.maintenance().downtimes().isEmpty()
                                 ? ""
                                 : " ("
@@ -236,8 +235,8 @@ final class MemberCommands {
             return CommandOutcome.rejected(command.member() + " cannot be managed: " + unsupported.text());
         }
         if (newMember != null && lastReport != null && lastReport.report().writable()) {
-            return CommandOutcome.rejected(command.member() + " isn't a member of group '" + group.name()
-                    + "', and takes writes: make it read-only first, if its data may be replaced");
+            return CommandOutcome.rejected(command.member() + " is not a member of group '" + group.name()
+                    + "' and is writable (if its data may be replaced, make it read-only first)");
         }
         if (command.member().equals(group.primary())) {
             return CommandOutcome.rejected(command.member() + " is the primary of group '" + group.name()
@@ -246,9 +245,9 @@ final class MemberCommands {
         if (member.status() == MembershipStatus.IN_SYNC) {
             return CommandOutcome.rejected(command.member()
                     + (group.isOutOfService(command.member())
-                            ? " still counts as one that acknowledges: ask again once the others are known to hold what it has"
+                            ? " still counts as a sync replica: retry once the other replicas are known to have all its transactions"
                                     + " (hactl why " + group.name() + ", rule MEMBER_OUT_OF_SYNC)"
-                            : " counts as one that acknowledges, and its copy is lost while it is rebuilt: hactl fence "
+                            : " counts as a sync replica, and a rebuild discards its data: run hactl fence "
                                     + group.name() + " " + command.member()
                                     + " first, then rebuild it with --no-wait, and unfence it"));
         }
@@ -256,26 +255,27 @@ final class MemberCommands {
             return SwitchoverInitiator.rejectInProgress(group);
         }
         if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, command.member())) {
-            return CommandOutcome.rejected(command.member() + " can't be rebuilt: "
+            return CommandOutcome.rejected(command.member() + " cannot be rebuilt: "
                     + (lastReport == null
-                            ? "nothing is heard of it"
+                            ? "its agent has not reported"
                             : "it is " + snapshot.describe(command.member(), lastReport))
-                    + " (its agent and its server must run)");
+                    + " (its agent and its server must be running)");
         }
         List<String> donors = GoalPlanner.donors(group, snapshot.reports()).stream()
                 .map(Member::name)
                 .toList();
         String donor = command.donor() != null ? command.donor() : donors.isEmpty() ? null : donors.get(0);
         if (donor == null || !donors.contains(donor)) {
-            return CommandOutcome.rejected((donor == null ? "nobody" : donor) + " can't hand out a copy (who can now: "
-                    + (donors.isEmpty() ? "nobody" : String.join(", ", donors)) + ")");
+            return CommandOutcome.rejected(
+                    (donor == null ? "no member can" : donor + " cannot") + " be the donor (available donors: "
+                            + (donors.isEmpty() ? "none" : String.join(", ", donors)) + ")");
         }
         ReceivedReport donorReport = snapshot.reportOf(donor);
         String myisamTables = donorReport == null
                 ? null
                 : donorReport.report().eligibility().config().settings().get(ConfigSnapshot.UNCLONED_TABLES);
         if (myisamTables != null) {
-            return CommandOutcome.rejected("a copy of " + donor + " would lack the rows of tables of MyISAM: "
+            return CommandOutcome.rejected("a clone of " + donor + " would omit the rows of MyISAM tables: "
                     + myisamTables + " (first, on " + group.primary() + ": ALTER TABLE ... ENGINE=InnoDB)");
         }
         return CommandOutcome.accepted(
@@ -289,7 +289,7 @@ final class MemberCommands {
                         command.reason(),
                         errantTransactions(snapshot, group, lastReport),
                         snapshot.timestampMillis()),
-                command.member() + " is rebuilt from " + donor);
+                command.member() + " will be rebuilt from " + donor);
     }
 
     /**
@@ -320,8 +320,8 @@ final class MemberCommands {
             evidence.put(
                     "errant_acknowledged",
                     group.durability() == Durability.LOSSLESS
-                            ? "no, unless a person accepted a loss: every switch of a lossless group keeps what was acknowledged"
-                            : "some may have been: the group isn't lossless");
+                            ? "no, unless an operator accepted data loss: every switch of a lossless group preserves acknowledged writes"
+                            : "possibly: the group is not lossless");
         }
         return evidence;
     }

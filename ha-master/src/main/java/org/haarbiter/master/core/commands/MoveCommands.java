@@ -31,7 +31,7 @@ final class MoveCommands {
                 command.from(),
                 command.epoch(),
                 command,
-                "is left to cluster " + command.from() + " until it is taken over");
+                "remains managed by cluster " + command.from() + " until it is taken over");
     }
 
     static CommandOutcome release(GroupSnapshot snapshot, Group group, AdminCommand.ReleaseGroup command) {
@@ -40,12 +40,12 @@ final class MoveCommands {
         }
         if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
             return CommandOutcome.rejected(
-                    "the primary of group '" + group.name() + "' isn't well (hactl why " + group.name() + ")");
+                    "the primary of group '" + group.name() + "' is unhealthy (hactl why " + group.name() + ")");
         }
         String override = activeOverride(snapshot, group.maintenance());
         if (override != null) {
             return CommandOutcome.rejected("group '" + group.name() + "' has " + override
-                    + ", which wouldn't move with it (end that first: hactl group show " + group.name() + ")");
+                    + ", which would not move with it (end it first; see hactl group show " + group.name() + ")");
         }
         return ownerChanged(snapshot, command.to(), group.epoch(), command, "is released to cluster " + command.to());
     }
@@ -61,13 +61,13 @@ final class MoveCommands {
         if (!maintenance.overrides().fenced().isEmpty()) {
             return "a fenced member";
         }
-        return maintenance.overrides().switchover() != null ? "a scheduled switch" : null;
+        return maintenance.overrides().switchover() != null ? "a scheduled switchover" : null;
     }
 
     static CommandOutcome takeOver(GroupSnapshot snapshot, AdminCommand.TakeOverGroup command) {
         if (snapshot.fleet().ownerCluster().isEmpty() || snapshot.fleet().registered() == null) {
             return CommandOutcome.rejected(
-                    "group '" + snapshot.name() + "' isn't reserved for a move to these masters");
+                    "group '" + snapshot.name() + "' is not reserved for a move to this arbiter cluster");
         }
         if (!command.force() && AdoptionRule.checkUnowned(snapshot) instanceof Verdict.Block block) {
             return CommandOutcome.rejected(block.message());
@@ -89,19 +89,20 @@ final class MoveCommands {
             return CommandOutcome.accepted(
                     new MemberEntries.GroupDeleted(
                             snapshot.name(), 0, command.actor(), command.reason(), snapshot.timestampMillis()),
-                    "the move of group '" + snapshot.name() + "' is called off: it is left to cluster "
+                    "the move of group '" + snapshot.name() + "' is cancelled: it remains managed by cluster "
                             + snapshot.fleet().ownerCluster());
         }
         String stillActive = CommandValidator.whyStillActive(
                 snapshot, new TreeSet<>(snapshot.reports().keySet()));
         return stillActive != null
-                ? CommandOutcome.rejected("group '" + snapshot.name() + "' is another cluster's, and " + stillActive)
+                ? CommandOutcome.rejected(
+                        "group '" + snapshot.name() + "' is managed by another arbiter cluster, and " + stillActive)
                 : ownerChanged(
                         snapshot,
                         "",
                         newestEpoch(snapshot),
                         command,
-                        "is left to no other cluster: it is adopted if its agents report here");
+                        "is no longer assigned to another arbiter cluster: it will be adopted if its agents report here");
     }
 
     /** The highest epoch that any agent of the group reports. */

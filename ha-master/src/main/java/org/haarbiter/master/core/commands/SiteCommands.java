@@ -21,7 +21,7 @@ public final class SiteCommands {
         TreeSet<String> sites = sites(state);
         return sites.contains(site) || !state.site(site).equals(SiteState.DEFAULT)
                 ? null
-                : CommandOutcome.rejected("no member of any group is in a site '" + site + "' (known: "
+                : CommandOutcome.rejected("no member of any group is in site '" + site + "' (known: "
                         + (sites.isEmpty() ? "none" : String.join(", ", sites)) + ")");
     }
 
@@ -50,7 +50,7 @@ public final class SiteCommands {
             return rejection;
         }
         return state.site(site).pause() == null
-                ? CommandOutcome.rejected("site " + site + " isn't paused")
+                ? CommandOutcome.rejected("site " + site + " is not paused")
                 : CommandOutcome.accepted(
                         new FleetEntries.SiteResumed(site, command.actor(), command.reason(), timestampMillis),
                         "resumed");
@@ -93,12 +93,12 @@ public final class SiteCommands {
             return null;
         }
         if (current == null) {
-            return "site " + site + " isn't evacuated";
+            return "site " + site + " is not evacuated";
         }
         boolean stopped =
                 current.stage() == Evacuation.Stage.STOPPED || current.stage() == Evacuation.Stage.FAILBACK_STOPPED;
         return action == Evacuation.Action.STOP && stopped
-                ? "no group is moved because of site " + site + " already"
+                ? "the evacuation or failback of site " + site + " is already stopped"
                 : null;
     }
 
@@ -106,18 +106,19 @@ public final class SiteCommands {
         int movedCount = current == null ? 0 : current.movedGroups().size();
         return switch (action) {
             case EVACUATE ->
-                "the evacuation of site " + site + " begins; nobody there becomes a primary while there is another";
+                "the evacuation of site " + site
+                        + " has started; its members are promoted only if there is no other candidate";
             case STOP ->
-                "no further group is moved because of site " + site
+                "no further groups will be moved for site " + site
                         + (current != null && current.stage().avoidsSite()
-                                ? "; still nobody there becomes a primary while there is another (hactl return " + site
-                                        + " --reason ... ends that)"
+                                ? "; its members are still promoted only if there is no other candidate (to end that: hactl return "
+                                        + site + " --reason ...)"
                                 : "");
             case FAILBACK ->
                 movedCount == 0
-                        ? "site " + site + " is evacuated no more; no group has to come back"
-                        : "site " + site + " is evacuated no more; " + movedCount + " group(s) come back";
-            case END -> "site " + site + " is evacuated no more; every group stays where it is";
+                        ? "site " + site + " is no longer evacuated; no group needs to fail back"
+                        : "site " + site + " is no longer evacuated; " + movedCount + " group(s) will fail back";
+            case END -> "site " + site + " is no longer evacuated; every group keeps its current primary";
         };
     }
 }

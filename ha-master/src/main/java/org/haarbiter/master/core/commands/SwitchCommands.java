@@ -40,7 +40,7 @@ final class SwitchCommands {
         long aheadMillis = command.scheduledAtMillis() - snapshot.timestampMillis();
         if (aheadMillis <= 0 || aheadMillis > OperatorOverrides.Scheduled.MAX_AHEAD_MILLIS) {
             return CommandOutcome.rejected("at: " + Instant.ofEpochMilli(command.scheduledAtMillis())
-                    + " (must be to come, and within a year; the leader's clock says "
+                    + " (must be in the future and within a year; the leader's clock shows "
                     + Instant.ofEpochMilli(snapshot.timestampMillis()) + ")");
         }
         String target = command.member();
@@ -48,7 +48,7 @@ final class SwitchCommands {
             return SwitchoverInitiator.rejectUnknownMember(group, target);
         }
         if (target != null && target.equals(group.primary())) {
-            return CommandOutcome.rejected(target + " is the primary of group '" + group.name() + "' already");
+            return CommandOutcome.rejected(target + " is already the primary of group '" + group.name() + "'");
         }
         OperatorOverrides.Scheduled before = group.maintenance().overrides().switchover();
         OperatorOverrides.Scheduled scheduled =
@@ -62,7 +62,7 @@ final class SwitchCommands {
     static CommandOutcome unschedule(GroupSnapshot snapshot, Group group, AdminCommand command) {
         OperatorOverrides.Scheduled scheduled = group.maintenance().overrides().switchover();
         return scheduled == null
-                ? CommandOutcome.rejected("no switch of group '" + group.name() + "' is scheduled")
+                ? CommandOutcome.rejected("no switchover of group '" + group.name() + "' is scheduled")
                 : CommandOutcome.accepted(
                         new SwitchEntries.SwitchoverUnscheduled(
                                 group.name(),
@@ -77,11 +77,12 @@ final class SwitchCommands {
     private static @Nullable String promotionBlocker(GroupSnapshot snapshot, String member) {
         ReceivedReport lastReport = snapshot.reportOf(member);
         if (lastReport == null) {
-            return "nothing is heard of a member '" + member + "' of group '" + snapshot.name() + "' (members heard: "
+            return "no agent has reported for member '" + member + "' of group '" + snapshot.name()
+                    + "' (reported members: "
                     + String.join(", ", snapshot.reports().keySet()) + ")";
         }
         if (!snapshot.isInState(ServerState.RUNNING, member)) {
-            return member + " can't be promoted: it is " + snapshot.describe(member, lastReport);
+            return member + " cannot be promoted: it is " + snapshot.describe(member, lastReport);
         }
         Group group = snapshot.group();
         if (group != null && group.isOutOfService(member)) {
@@ -96,11 +97,11 @@ final class SwitchCommands {
                 ? null
                 : GoalPlanner.activeDonor(group, loggedMember, snapshot.reports());
         if (donor != null) {
-            return member + " can't be promoted: its data is being replaced by a copy of " + donor.name()
-                    + "'s (wait until it follows)";
+            return member + " cannot be promoted: it is being rebuilt from " + donor.name()
+                    + " (wait until it is replicating)";
         }
         return lastReport.report().rebuilding()
-                ? member + " can't be promoted: its data isn't whole: "
+                ? member + " cannot be promoted: its data is incomplete: "
                         + lastReport.report().problems().stream()
                                 .map(Problem::text)
                                 .collect(Collectors.joining(" "))
@@ -125,8 +126,8 @@ final class SwitchCommands {
             }
             if (target.equals(group.primary())) {
                 return CommandOutcome.rejected(target + " is the primary of group '" + group.name()
-                        + "', and somebody else is to take over (hactl promote " + group.name() + " " + target
-                        + " --reason ... lets it go on where a switch is stuck)");
+                        + "', and a failover needs a different target (to keep it as primary when a switch is stuck: hactl promote "
+                        + group.name() + " " + target + " --reason ...)");
             }
             String blocker = promotionBlocker(snapshot, target);
             if (blocker != null) {
@@ -142,20 +143,21 @@ final class SwitchCommands {
                     target == null ? Readiness.of(snapshot).firstBlocker() : Readiness.blockerFor(snapshot, target);
             if (failoverBlocker != null) {
                 return CommandOutcome.rejected(
-                        "a failover of group '" + group.name() + "' wouldn't end well: " + failoverBlocker);
+                        "a failover of group '" + group.name() + "' would not succeed: " + failoverBlocker);
             }
         } else if (snapshot.reports().keySet().stream()
                 .noneMatch(member -> !member.equals(group.primary()) && promotionBlocker(snapshot, member) == null)) {
             return CommandOutcome.rejected(
-                    "nobody can take over from " + group.primary() + ": no other member of group '" + group.name()
-                            + "' answers" + SwitchoverInitiator.describeIneligible(snapshot));
+                    "no member can take over from " + group.primary() + ": no other member of group '" + group.name()
+                            + "' is available" + SwitchoverInitiator.describeIneligible(snapshot));
         }
         return startFailover(snapshot, group, target, command.acceptDataLoss(), command);
     }
 
     private static CommandOutcome rejectOutOfSync(String member) {
-        return CommandOutcome.rejected(member + " is away: its history may lack acknowledged writes, or hold others "
-                + "(--accept-data-loss overrides)");
+        return CommandOutcome.rejected(
+                member + " is out of sync: it may be missing acknowledged writes or have errant transactions "
+                        + "(--accept-data-loss overrides)");
     }
 
     static CommandOutcome promote(GroupSnapshot snapshot, AdminCommand.Promote command) {
@@ -170,7 +172,7 @@ final class SwitchCommands {
         }
         Member member = group.members().get(command.member());
         if (member == null) {
-            return CommandOutcome.rejected(command.member() + " isn't part of group '" + group.name() + "' yet");
+            return CommandOutcome.rejected(command.member() + " is not a member of group '" + group.name() + "' yet");
         }
         // An operator can supersede any phase; otherwise a stalled switch would block its own remedy.
         boolean switching = !(group.phase() instanceof Phase.Steady);
@@ -178,7 +180,7 @@ final class SwitchCommands {
                 && !switching
                 && snapshot.agents().epochs().isConfirmed(group)) {
             return CommandOutcome.rejected(
-                    command.member() + " is the primary of group '" + group.name() + "' already");
+                    command.member() + " is already the primary of group '" + group.name() + "'");
         }
         // Whether the last writer has all transactions is proved after it is sealed.
         boolean lastWriter = switching
@@ -190,13 +192,13 @@ final class SwitchCommands {
                 ? null
                 : EligibilityCheck.promotionBlocker(snapshot, member);
         if (ineligibleReason != null && !command.acceptDataLoss()) {
-            return CommandOutcome.rejected(command.member() + " would do no good as the primary: " + ineligibleReason
+            return CommandOutcome.rejected(command.member() + " is not eligible for promotion: " + ineligibleReason
                     + " (--accept-data-loss overrides)");
         }
         boolean switchover =
                 !switching && SwitchoverInitiator.isPrimaryHealthy(snapshot, group) && !command.acceptDataLoss();
         if (switchover && member.status() == MembershipStatus.OUT_OF_SYNC) {
-            return CommandOutcome.rejected(command.member() + " doesn't follow the primary");
+            return CommandOutcome.rejected(command.member() + " does not replicate from the primary");
         }
         return switchover
                 ? SwitchoverInitiator.prepare(snapshot, target, command.actor(), command.reason())
@@ -238,21 +240,19 @@ final class SwitchCommands {
                                 lastReport -> source.equals(lastReport.report().address()));
         if (!sourceReported && !command.acceptDataLoss()) {
             // A newly started master may not have received the source's heartbeat yet.
-            return CommandOutcome.rejected(
-                    command.member() + " follows " + source
-                            + ", of which nothing is heard, so it isn't known what that one holds (--accept-data-loss overrides)");
+            return CommandOutcome.rejected(command.member() + " replicates from " + source
+                    + ", which has not reported, so its position is unknown (--accept-data-loss overrides)");
         }
         if (!target.report().historyComplete() && !command.acceptDataLoss()) {
             return CommandOutcome.rejected(command.member()
-                    + " was restarted and may have dropped acknowledged writes, which others may hold"
+                    + " was restarted and may have lost acknowledged writes that other members have"
                     + " (--accept-data-loss overrides)");
         }
         // Adoption enables writes immediately, without waiting for the applier.
         Position unapplied = target.received().minus(target.applied());
         if (!target.report().writable() && !unapplied.isEmpty() && !command.acceptDataLoss()) {
-            return CommandOutcome.rejected(
-                    command.member() + " hasn't applied " + unapplied.abbreviated()
-                            + ", which it has received: ask again once it has, or mend its applier (--accept-data-loss overrides)");
+            return CommandOutcome.rejected(command.member() + " has received but not applied " + unapplied.abbreviated()
+                    + ": retry once it has caught up, or fix its applier (--accept-data-loss overrides)");
         }
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             String member = lastReport.report().member();
@@ -262,33 +262,34 @@ final class SwitchCommands {
             if (!replicatesFromTarget
                     && !snapshot.isInState(ServerState.RUNNING, member)
                     && !command.acceptDataLoss()) {
-                return CommandOutcome.rejected("it isn't known what " + member + " holds now: it is "
+                return CommandOutcome.rejected("the current position of " + member + " is unknown: it is "
                         + snapshot.describe(member, lastReport) + " (--accept-data-loss overrides)");
             }
             if (!replicatesFromTarget
                     && !target.received().covers(lastReport.received())
                     && !command.acceptDataLoss()) {
-                return CommandOutcome.rejected(lastReport.report().member() + " holds "
+                return CommandOutcome.rejected(lastReport.report().member() + " has "
                         + lastReport.received().minus(target.received()).abbreviated() + ", which " + command.member()
-                        + " lacks (--accept-data-loss overrides)");
+                        + " is missing (--accept-data-loss overrides)");
             }
             if (!lastReport.report().member().equals(command.member())
                     && lastReport.report().writable()
                     // An unreachable member in an outdated log was fenced when its lease expired.
                     && (snapshot.group() == null || snapshot.isFresh(member))) {
-                return CommandOutcome.rejected(lastReport.report().member() + " takes writes; make it read-only first");
+                return CommandOutcome.rejected(lastReport.report().member() + " is writable; make it read-only first");
             }
         }
         Verdict.Fire fire =
                 AdoptionRule.adopt(snapshot, target, command.acceptDataLoss(), command.actor(), command.reason());
         String mismatch = AdoptionRule.registrationMismatch(snapshot);
         return CommandOutcome.accepted(
-                fire.entry(), fire.message() + (mismatch == null ? "" : ", although not as expected: " + mismatch));
+                fire.entry(),
+                fire.message() + (mismatch == null ? "" : ", although it differs from its registration: " + mismatch));
     }
 
     static CommandOutcome demote(GroupSnapshot snapshot, Group group, AdminCommand.Demote command) {
         if (!command.member().equals(group.primary())) {
-            return CommandOutcome.rejected(command.member() + " isn't the primary of group '" + group.name() + "'; "
+            return CommandOutcome.rejected(command.member() + " is not the primary of group '" + group.name() + "'; "
                     + group.primary() + " is");
         }
         if (!(group.phase() instanceof Phase.Steady)) {
@@ -314,7 +315,7 @@ final class SwitchCommands {
         DrillPolicy allowed = group.policy().drills();
         if (allowed == DrillPolicy.NONE || (kill && allowed != DrillPolicy.KILL)) {
             return CommandOutcome.rejected("group '" + group.name() + "' allows "
-                    + (allowed == DrillPolicy.NONE ? "no drills" : "drills by planned switches only")
+                    + (allowed == DrillPolicy.NONE ? "no drills" : "only switchover drills")
                     + " (hactl group set "
                     + group.name() + " --drills " + (kill ? "kill" : "switchover")
                     + " --reason ... allows this one)");
@@ -329,7 +330,8 @@ final class SwitchCommands {
         }
         String healthProblem = healthProblem(snapshot, group);
         if (healthProblem != null) {
-            return CommandOutcome.rejected("no drill while group '" + group.name() + "' isn't whole: " + healthProblem);
+            return CommandOutcome.rejected(
+                    "cannot run a drill while group '" + group.name() + "' is degraded: " + healthProblem);
         }
         String reason = "drill: " + command.reason();
         if (!kill) {
@@ -340,13 +342,13 @@ final class SwitchCommands {
         }
         String queuedReason = snapshot.switches().queuedReason();
         String blocker = queuedReason != null
-                ? "it would have to wait: " + queuedReason
+                ? "it would be queued: " + queuedReason
                 : Readiness.of(snapshot).firstBlocker();
         if (blocker == null && snapshot.cooldownRemainingMillis() > 0) {
-            blocker = "it has failed over by itself lately (hactl ack " + group.name() + " --reason ... ends the wait)";
+            blocker = "it is in failover cooldown (hactl ack " + group.name() + " --reason ... clears it)";
         }
         return blocker != null
-                ? CommandOutcome.rejected("group '" + group.name() + "' wouldn't fail over now: " + blocker)
+                ? CommandOutcome.rejected("group '" + group.name() + "' would not fail over now: " + blocker)
                 : CommandOutcome.accepted(
                         new SwitchEntries.DrillStarted(
                                 group.name(),
@@ -354,13 +356,13 @@ final class SwitchCommands {
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis()),
-                        "drill: the server of " + group.primary() + " is killed");
+                        "drill: killing the server of " + group.primary());
     }
 
     /** The first reason why the group is not fully healthy; null if there is none. */
     private static @Nullable String healthProblem(GroupSnapshot snapshot, Group group) {
         if (!SwitchoverInitiator.isPrimaryHealthy(snapshot, group)) {
-            return group.primary() + " isn't well";
+            return group.primary() + " is unhealthy";
         }
         for (Member member : group.members().values()) {
             String name = member.name();
@@ -370,10 +372,10 @@ final class SwitchCommands {
             }
             if (member.status() == MembershipStatus.OUT_OF_SYNC
                     || group.maintenance().downtimes().containsKey(name)) {
-                return name + (member.status() == MembershipStatus.OUT_OF_SYNC ? " is away" : " is under maintenance");
+                return name + (member.status() == MembershipStatus.OUT_OF_SYNC ? " is out of sync" : " is in downtime");
             }
             if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, name) || !lastReport.isReplicating()) {
-                return name + " isn't known to replicate";
+                return name + " is not known to be replicating";
             }
             if (lastReport.hasMovedFrom(member)) {
                 return "the new address of " + name + " is not confirmed";
@@ -409,6 +411,6 @@ final class SwitchCommands {
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
                 "failover of group '" + group.name() + "' from " + group.primary()
-                        + (target == null ? "" : " to " + target) + " begins");
+                        + (target == null ? "" : " to " + target) + " started");
     }
 }

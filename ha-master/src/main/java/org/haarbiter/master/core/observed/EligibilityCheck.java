@@ -59,7 +59,7 @@ public final class EligibilityCheck {
             return lastReport.report().eligibility().blockers().get(0).text();
         }
         ConnectivityFailure failure = connectivityFailure(snapshot, member.name());
-        return failure == null ? null : "no replica could follow it: " + failure.reason();
+        return failure == null ? null : "no replica could replicate from it: " + failure.reason();
     }
 
     /** True unless a setting of the member's agent or server forbids its automatic promotion. */
@@ -78,14 +78,14 @@ public final class EligibilityCheck {
     public static @Nullable String forbiddenReason(GroupSnapshot snapshot, Member member) {
         String name = member.name();
         if (!isAllowedBySettings(snapshot, member)) {
-            return "settings forbid its promotion (electable of its agent, replica-priority of Redis)";
+            return "settings forbid its promotion (the agent's electable, or replica-priority in Redis)";
         }
         if (snapshot.adopted().isOutOfService(name)) {
             return "it is out of service (hactl unfence " + snapshot.adopted().name() + " " + name
                     + " --reason ... ends it)";
         }
         if (snapshot.adopted().maintenance().downtimes().containsKey(name)) {
-            return "it is under maintenance";
+            return "it is in downtime";
         }
         return unconfirmedAddress(snapshot, name);
     }

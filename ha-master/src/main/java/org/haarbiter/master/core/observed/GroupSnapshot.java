@@ -94,7 +94,7 @@ public record GroupSnapshot(
 
     /** The adopted group; only for rules that have checked that it exists. */
     public Group adopted() {
-        return Objects.requireNonNull(group, "the group isn't adopted");
+        return Objects.requireNonNull(group, "the group is not adopted");
     }
 
     /** The policy that the group gets if it is adopted with this position kind. */
@@ -289,7 +289,7 @@ public record GroupSnapshot(
         Position newest = agents.history().newest();
         String member = candidate.report().member();
         if (newest == null) {
-            return "it isn't known what " + member + " lacks: this master has heard of no primary that was open";
+            return "the lag of " + member + " is unknown: this master has received no report from a writable primary";
         }
         long caughtUpNanos = agents.history().caughtUpNanos(candidate.received());
         if (policy.maxLagMillis() > 0
@@ -297,15 +297,16 @@ public record GroupSnapshot(
                         || lastPossibleWriteNanos() - caughtUpNanos > Timeouts.nanos(policy.maxLagMillis()))) {
             return member
                     + (caughtUpNanos == Long.MIN_VALUE
-                            ? " was never heard to hold all that the primary had"
-                            : " may lack what was written in the last "
+                            ? " was never seen caught up with the primary"
+                            : " may be missing the writes of the last "
                                     + (lastPossibleWriteNanos() - caughtUpNanos) / 1_000_000 + " ms")
                     + " (the limit is " + policy.maxLagMillis() + " ms)";
         }
         long missing = newest.countAheadOf(candidate.received());
         return policy.maxLagTransactions() > 0 && missing > policy.maxLagTransactions()
-                ? member + " lacks " + missing + " " + adopted().positionKind().unit()
-                        + " that the primary was heard to have (the limit is " + policy.maxLagTransactions() + ")"
+                ? member + " is missing " + missing + " "
+                        + adopted().positionKind().unit() + " that the primary reported (the limit is "
+                        + policy.maxLagTransactions() + ")"
                 : null;
     }
 
@@ -361,8 +362,8 @@ public record GroupSnapshot(
         Group current = adopted();
         boolean provable = current.isLosslessByAcks() && current.requiredAcks() > 0;
         return !leaseEnforced() && !provable
-                ? current.primary() + " was adopted and hasn't been heard of since: it may be taking writes"
-                        + " without a permission that could run out"
+                ? current.primary() + " has not reported since its adoption: it may be accepting writes"
+                        + " without a lease that could expire"
                 : null;
     }
 
@@ -507,10 +508,10 @@ public record GroupSnapshot(
         var report = lastReport.report();
         return report.state().name().toLowerCase(java.util.Locale.ROOT)
                 + (report.detail().isEmpty() ? "" : " (" + report.detail() + ")")
-                + ", heard " + reportAgeMillis(lastReport) + " ms ago"
+                + ", last seen " + reportAgeMillis(lastReport) + " ms ago"
                 + (report.writable() ? ", writable" : "")
                 + (report.receiving() ? ", receiving" : "")
-                + ", holds "
+                + ", has "
                 + (lastReport.received().isEmpty()
                         ? "nothing"
                         : lastReport.received().abbreviated());

@@ -104,14 +104,14 @@ public final class MassFailureDetector {
             return null;
         }
         String summary = unreachablePrimaries + " of " + groupCount
-                + " primaries fell silent at once, so this master suspects itself";
+                + " primaries became unreachable at once, so this master may be partitioned";
         if (!contradicting.isEmpty()) {
-            return summary + ": " + String.join(", ", contradicting) + " still hears " + primary.member();
+            return summary + ": " + String.join(", ", contradicting) + " can still reach " + primary.member();
         }
         confirming.retainAll(masters.inOtherSites());
         return confirming.isEmpty()
                 ? summary + ": none of " + String.join(", ", masters.inOtherSites()) + " has confirmed yet that "
-                        + primary.member() + " is silent"
+                        + primary.member() + " is unreachable"
                 : null;
     }
 
@@ -120,7 +120,7 @@ public final class MassFailureDetector {
     public String message() {
         return suspectedSinceNanos == Long.MAX_VALUE
                 ? null
-                : unreachablePrimaries + " of " + groupCount + " primaries are silent at once";
+                : unreachablePrimaries + " of " + groupCount + " primaries are unreachable at once";
     }
 
     /**

@@ -51,7 +51,7 @@ public final class NodeReportAggregator {
      */
     @Nullable
     public MemberReport aggregate(MemberReport report, long arrivedNanos, long heartbeatTimeoutNanos) {
-        ClusterNode node = Objects.requireNonNull(report.node(), "the member is one server");
+        ClusterNode node = Objects.requireNonNull(report.node(), "the member is a single server");
         if (nodes.size() >= WireLimits.MAX_NODES && !nodes.containsKey(node.name())) {
             // Evict the oldest name: it is obsolete, or an agent made it up.
             nodes.entrySet().stream()
@@ -94,8 +94,8 @@ public final class NodeReportAggregator {
                             ServerState.DEAD,
                             TextSanitizer.truncate(
                                     (allNodes.size() == 1
-                                                    ? "its node has ended: "
-                                                    : "all " + allNodes.size() + " nodes have ended: ")
+                                                    ? "its node has exited: "
+                                                    : "all " + allNodes.size() + " nodes have exited: ")
                                             + String.join("; ", exitDetails),
                                     WireLimits.MAX_TEXT),
                             minAcceptedTerm,
@@ -179,7 +179,7 @@ public final class NodeReportAggregator {
                 problems.add(Problem.warning(
                         ProblemCode.AGENT_UNREACHABLE,
                         "The agent of node " + name + " is unreachable.",
-                        "Check that ha-agent runs beside that node and can reach the masters."));
+                        "Check that ha-agent is running on that node and can reach the masters."));
             } else if (nodeState.state() != ServerState.RUNNING) {
                 problems.add(Problem.warning(
                         ProblemCode.CLUSTER_NODE_UNHEALTHY,

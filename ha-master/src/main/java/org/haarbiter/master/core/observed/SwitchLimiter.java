@@ -91,7 +91,7 @@ public final class SwitchLimiter {
     @Nullable
     public String queuedReason(Group group, long nowNanos) {
         if (!inPriorityOrder && !queued.isEmpty()) {
-            return queued.size() + " groups wait for their turn";
+            return queued.size() + " groups are queued";
         }
         String site = group.primaryMember().site();
         long expiryNanos = slotExpiryNanos();
@@ -104,11 +104,11 @@ public final class SwitchLimiter {
             inSite += occupied && entry.getValue().site().equals(site) ? 1 : 0;
         }
         if (total >= timeouts.massFailure().maxConcurrent()) {
-            return total + " groups switch already, as many as may at once";
+            return total + " groups are already switching, which is the concurrency limit";
         }
         return inSite >= timeouts.massFailure().maxConcurrentPerSite()
                 ? inSite + " groups of site " + (site.isEmpty() ? "''" : site)
-                        + " switch already, as many as may at once"
+                        + " are already switching, which is the concurrency limit"
                 : null;
     }
 }

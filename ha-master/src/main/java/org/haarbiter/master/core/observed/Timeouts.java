@@ -50,9 +50,8 @@ public record Timeouts(
     public @Nullable String lagLimitProblem(long maxLagMillis) {
         long min = minLagLimitMillis(leaseMillis, maxClockDriftPerMille, heartbeatTimeoutMillis, replicaWaitMillis);
         return maxLagMillis > 0 && maxLagMillis < min
-                ? "max-lag-millis is " + maxLagMillis + " (must be at least " + min
-                        + ", a lease, a silence and the gathering of replicas: within less a host that falls silent is never"
-                        + " known to have stopped)"
+                ? "max-lag-millis must be at least " + min + " (lease + heartbeat timeout + replica wait), got "
+                        + maxLagMillis + "; a lower value prevents failover from an unreachable host"
                 : null;
     }
 

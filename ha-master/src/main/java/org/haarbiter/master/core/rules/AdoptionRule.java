@@ -49,11 +49,11 @@ public final class AdoptionRule {
     public static @Nullable String foreignOwnerReason(GroupSnapshot snapshot) {
         return snapshot.fleet().ownerCluster().isEmpty()
                 ? null
-                : "not adopted: cluster " + snapshot.fleet().ownerCluster() + " keeps it ("
+                : "not adopted: it is managed by cluster " + snapshot.fleet().ownerCluster() + " ("
                         + (snapshot.fleet().registered() == null
-                                ? "take these masters out of its agents' settings"
-                                : "it is to move here: hactl group move " + snapshot.name()
-                                        + " --to CLUSTER --reason ... goes on")
+                                ? "remove these masters from its agents' settings"
+                                : "to continue its move here: hactl group move " + snapshot.name()
+                                        + " --to CLUSTER --reason ...")
                         + ")";
     }
 
@@ -90,10 +90,11 @@ public final class AdoptionRule {
         for (ReceivedReport lastReport : members) {
             if (lastReport.report().acceptedEpoch() > (tombstone == null ? 0 : tombstone.epoch())) {
                 return new Block(
-                        "not adopted: the agent of " + lastReport.report().member() + " obeys other masters, at epoch "
+                        "not adopted: the agent of " + lastReport.report().member()
+                                + " is managed by other masters, at epoch "
                                 + lastReport.report().acceptedEpoch()
                                 + " (a group that comes from another cluster must be moved: docs/clusters.md;"
-                                + " if those masters are gone for good, restart its agents or name the primary)",
+                                + " if those masters are permanently gone, restart its agents or name the primary)",
                         namePrimaryRemedy(snapshot));
             }
         }
@@ -107,7 +108,7 @@ public final class AdoptionRule {
         }
         if (members.size() < 2) {
             return new Block(
-                    "not adopted: " + (members.isEmpty() ? "no member is" : "only one member is") + " heard of",
+                    "not adopted: " + (members.isEmpty() ? "no member has" : "only one member has") + " reported",
                     Remedy.manualAdoption(snapshot, "", "To adopt the group anyway"));
         }
         long settledSince = Math.max(
@@ -125,7 +126,7 @@ public final class AdoptionRule {
                         "not adopted: " + report.member() + " is " + snapshot.describe(report.member(), lastReport));
             }
             if (report.rebuilding()) {
-                return new Block("not adopted: the data of " + report.member() + " isn't whole");
+                return new Block("not adopted: the data of " + report.member() + " is incomplete");
             }
             if (report.positionKind().streamed() ? report.writable() : report.source() == null) {
                 roots.add(lastReport);
@@ -135,11 +136,11 @@ public final class AdoptionRule {
             boolean streamed = members.get(0).report().positionKind().streamed();
             return new Block(
                     "not adopted: " + roots.size()
-                            + (streamed ? " members take writes (" : " members follow nobody (")
+                            + (streamed ? " members are writable (" : " members have no replication source (")
                             + String.join(
                                     ", ",
                                     roots.stream().map(r -> r.report().member()).toList())
-                            + "), so it isn't clear which is the primary",
+                            + "), so the primary is ambiguous",
                     namePrimaryRemedy(snapshot));
         }
         ReceivedReport root = roots.get(0);
@@ -151,14 +152,13 @@ public final class AdoptionRule {
         if (!blockers.isEmpty()) {
             // After adoption its agent would have to fence it and enable writes, and it can do neither.
             return new Block(
-                    "not adopted: " + root.report().member() + " can't do a primary's work: "
+                    "not adopted: " + root.report().member() + " is not eligible as primary: "
                             + blockers.get(0).message(),
                     Remedy.of(blockers.get(0)));
         }
         if (!root.report().historyComplete() && !root.report().writable()) {
             return new Block(
-                    "not adopted: " + root.report().member()
-                            + " was restarted and may have dropped acknowledged writes",
+                    "not adopted: " + root.report().member() + " was restarted and may have lost acknowledged writes",
                     Remedy.manualAdoption(snapshot, " --accept-data-loss", "To accept data loss"));
         }
         for (ReceivedReport lastReport : members) {
@@ -167,17 +167,17 @@ public final class AdoptionRule {
                 continue;
             }
             if (!report.positionKind().streamed() && !root.report().address().equals(report.source())) {
-                return new Block("not adopted: " + report.member() + " follows " + report.source()
+                return new Block("not adopted: " + report.member() + " replicates from " + report.source()
                         + ", which is not the address of " + root.report().member() + " ("
                         + root.report().address() + ")");
             }
             if (report.writable()) {
                 return new Block(
-                        "not adopted: " + report.member() + " is a replica and takes writes (set it read-only)");
+                        "not adopted: " + report.member() + " is a replica but is writable (set it read-only)");
             }
             if (report.positionKind() != root.report().positionKind()) {
                 return new Block("not adopted: " + report.member() + " and "
-                        + root.report().member() + " are different engines");
+                        + root.report().member() + " run different engines");
             }
             if (!root.received().covers(lastReport.received()) && !root.report().writable()) {
                 return new Block(
@@ -188,14 +188,14 @@ public final class AdoptionRule {
         }
         if (snapshot.nowNanos() - settledSince
                 < Timeouts.nanos(snapshot.timeouts().waits().adoptionDelayMillis())) {
-            return new Block("not adopted yet: the topology is new");
+            return new Block("not adopted yet: waiting for the topology to be stable");
         }
         return adopt(
                 snapshot,
                 root,
                 false,
                 "rule ADOPT",
-                "the others follow " + root.report().address());
+                "the other members replicate from " + root.report().address());
     }
 
     private static Remedy namePrimaryRemedy(GroupSnapshot snapshot) {
@@ -231,8 +231,8 @@ public final class AdoptionRule {
     private static String unattachedMessage(GroupSnapshot snapshot) {
         List<String> names = List.copyOf(snapshot.agents().unattached().keySet());
         return names.size() == 1
-                ? "not adopted: the agent of " + names.get(0) + " hasn't reached its server yet"
-                : "not adopted: the agents of " + String.join(", ", names) + " haven't reached their servers yet";
+                ? "not adopted: the agent of " + names.get(0) + " has not connected to its server yet"
+                : "not adopted: the agents of " + String.join(", ", names) + " have not connected to their servers yet";
     }
 
     /**
@@ -248,18 +248,18 @@ public final class AdoptionRule {
         for (ReceivedReport lastReport : snapshot.reports().values()) {
             MemberReport report = lastReport.report();
             if (!registered.members().contains(report.address())) {
-                differences.add(report.member() + " is at " + report.address() + ", and expected are "
+                differences.add(report.member() + " is at " + report.address() + ", but the registered addresses are "
                         + RegisteredGroup.describe(registered.members()) + " (see 'address' in its agent's settings)");
             }
             if (!report.engine().equals(registered.engine())) {
-                differences.add(report.member() + " is a server of engine " + report.engine() + ", and expected is "
+                differences.add(report.member() + " has engine " + report.engine() + ", but the registered engine is "
                         + registered.engine() + " (see 'group' and 'engine' in its agent's settings)");
             }
         }
         SortedSet<HostPort> pendingMembers = snapshot.pendingMembers();
         if (!pendingMembers.isEmpty()) {
-            differences.add("nothing is heard of the agents of " + RegisteredGroup.describe(pendingMembers)
-                    + ", which are expected (start ha-agent beside these servers)");
+            differences.add("no agent reports for the registered servers " + RegisteredGroup.describe(pendingMembers)
+                    + " (start ha-agent on their hosts)");
         }
         return differences.isEmpty() ? null : String.join("; ", differences);
     }

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /** Selects the member that becomes the primary. */
 public final class CandidateSelector {
     private static final String RETURNED_PROOF =
-            "the candidate before it opened nothing, and it holds all that clients were promised";
+            "the previous candidate never became writable, and this member has every acknowledged write";
 
     /** The replica to promote in a switchover without a named candidate; null if none is eligible. */
     public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot) {
@@ -54,7 +54,7 @@ public final class CandidateSelector {
     static Verdict check(GroupSnapshot snapshot) {
         return snapshot.adopted().phase() instanceof Phase.Sealing sealing
                 ? awaitSeals(snapshot, sealing)
-                : new Skip("no switch is under way");
+                : new Skip("no switch is in progress");
     }
 
     /**
@@ -89,8 +89,8 @@ public final class CandidateSelector {
         if (snapshot.timestamps().hookVeto() == null
                 && snapshot.phaseNanos()
                         < Timeouts.nanos(snapshot.timeouts().hooks().failoverMillis())) {
-            return new Block("the hook that runs before the switch has "
-                    + snapshot.timeouts().hooks().failoverMillis() + " ms, and hasn't ended yet");
+            return new Block(
+                    "waiting up to " + snapshot.timeouts().hooks().failoverMillis() + " ms for the pre-switch hook");
         }
         List<ReceivedReport> sealed = new ArrayList<>();
         List<String> unsealed = new ArrayList<>();
@@ -151,7 +151,7 @@ public final class CandidateSelector {
                     oldPrimary,
                     targetPosition(oldPrimary, sealing),
                     sealed,
-                    "its own history holds every write it acknowledged");
+                    "its own history contains every write it acknowledged");
         }
         for (ReceivedReport lastReport : LosslessProof.mostAdvanced(snapshot, sealed)) {
             if (CandidateFilter.isEligible(snapshot, lastReport, sealing)) {
@@ -168,14 +168,14 @@ public final class CandidateSelector {
                     requested,
                     targetPosition(requested, sealing),
                     sealed,
-                    "data loss accepted by a person; " + fenceProof + describeLoss(snapshot, requested));
+                    "data loss accepted by an operator; " + fenceProof + describeLoss(snapshot, requested));
         }
         Selection selection = new Selection(sealing, sealed, candidates, oldPrimary, returnedMember, wantsOtherPrimary);
         if (group.isLosslessByAcks() && !sealing.acceptDataLoss()) {
             return selectByAcks(snapshot, selection, fenceProof);
         }
         if (fenceProof == null) {
-            return new Block("it isn't sure yet that " + group.primary() + " takes no writes; "
+            return new Block(group.primary() + " is not yet known to be fenced; "
                     + OldPrimaryFenceCheck.whyMayBeWritable(snapshot));
         }
         return selectByPositions(snapshot, selection, fenceProof);
@@ -203,8 +203,8 @@ public final class CandidateSelector {
                     best.received(),
                     sealed,
                     guarantee(snapshot, sealing) + ": " + LosslessProof.countComplete(snapshot, sealed) + " of "
-                            + group.replicas().size() + " followers are sealed, commits waited for "
-                            + group.requiredAcks() + ", and it holds all that any of them has"
+                            + group.replicas().size() + " replicas are sealed, commits required " + group.requiredAcks()
+                            + " ack(s), and it is the most advanced"
                             + (fenceProof == null ? "" : "; " + fenceProof));
         }
         if (returnedMember != null) {
@@ -216,7 +216,7 @@ public final class CandidateSelector {
                     oldPrimary,
                     oldPrimary.received(),
                     sealed,
-                    "its own history holds every write it acknowledged");
+                    "its own history contains every write it acknowledged");
         }
         ReceivedReport newest = LosslessProof.mostAdvancedOfAll(snapshot, sealing);
         if (newest != null) {
@@ -225,13 +225,14 @@ public final class CandidateSelector {
                     newest,
                     newest.received(),
                     sealed,
-                    "all servers of the group are back, and none has more: what restarts may have taken from them is"
+                    "all servers of the group are back, and it is the most advanced: writes lost in the restarts"
                             + (group.primaryTerm().unmanagedAcks().isEmpty()
-                                    ? " nowhere"
-                                    : " at most on " + group.primaryTerm().unmanagedAcks()));
+                                    ? " exist on no server"
+                                    : " can exist only on "
+                                            + group.primaryTerm().unmanagedAcks()));
         }
         return new Block(
-                "no proof that nothing is lost: " + (proofGap != null ? proofGap : noCandidateReason(sealed))
+                "cannot prove that no write is lost: " + (proofGap != null ? proofGap : noCandidateReason(sealed))
                         + describeRestores(snapshot, sealed),
                 Remedy.manualRecovery(snapshot));
     }
@@ -288,9 +289,9 @@ public final class CandidateSelector {
                     candidates.stream().filter(snapshot::knowsEndOfStream).toList();
             if (atEndOfStream.isEmpty()) {
                 return new Block(
-                        "no proof that nothing is lost: "
+                        "cannot prove that no write is lost: "
                                 + candidates.get(0).report().member()
-                                + " hasn't been told yet how far its stream goes since "
+                                + " has not read the end position of its stream since "
                                 + fenceProof,
                         Remedy.manualRecovery(snapshot));
             }
@@ -307,7 +308,7 @@ public final class CandidateSelector {
                                 oldPrimary,
                                 oldPrimary.received(),
                                 sealed,
-                                "its own history is the newest, and it is back")
+                                "it is back, and its own history is the most advanced")
                         : new Block(
                                 candidates.stream()
                                         .map(candidate -> String.valueOf(snapshot.lagLimitViolation(candidate)))
@@ -326,10 +327,10 @@ public final class CandidateSelector {
                 targetPosition(best, sealing),
                 sealed,
                 (sealing.acceptDataLoss()
-                                ? "data loss accepted by a person; "
+                                ? "data loss accepted by an operator; "
                                 : group.durability() == Durability.LOSSLESS
-                                        ? "lossless: it opens once it has applied its stream to the end; "
-                                        : "newest replica, which may lack the last writes; ")
+                                        ? "lossless: it becomes writable once it has applied its stream to the end; "
+                                        : "most advanced replica, which may be missing the last writes; ")
                         + fenceProof
                         + describeLoss(snapshot, best));
     }
@@ -341,8 +342,8 @@ public final class CandidateSelector {
         List<ReceivedReport> sealed = selection.sealed();
         ReceivedReport oldPrimary = selection.oldPrimary();
         if (selection.wantsOtherPrimary()) {
-            return new Block(
-                    "a person wants another primary than " + group.primary() + ", and " + noCandidateReason(sealed));
+            return new Block("an operator requested a primary other than " + group.primary() + ", but "
+                    + noCandidateReason(sealed));
         }
 
         // With no other member left, its history is the newest available, even if a restart has truncated it.
@@ -366,7 +367,7 @@ public final class CandidateSelector {
                         oldPrimary,
                         oldPrimary.received(),
                         sealed,
-                        "no replica could take over, and it is back")
+                        "no replica could be promoted, and it is back")
                 : new Block(
                         noCandidateReason(sealed) + describeRestores(snapshot, sealed),
                         Remedy.manualRecovery(snapshot));
@@ -389,8 +390,7 @@ public final class CandidateSelector {
         Group group = snapshot.adopted();
         return new Block(
                 member
-                        + " was restarted and came back without its history, and whoever followed it would lose what"
-                        + " it has: waiting until all of "
+                        + " was restarted and lost its history, so its replicas would lose their data: waiting until all of "
                         + String.join(
                                 ", ",
                                 group.replicas().stream().map(Member::name).toList())
@@ -444,7 +444,7 @@ public final class CandidateSelector {
     private static String noCandidateReason(List<ReceivedReport> sealed) {
         return sealed.isEmpty()
                 ? "no replica is sealed"
-                : "no sealed, electable and reachable replica holds all that the others have";
+                : "no sealed, electable and reachable replica has all transactions of the others";
     }
 
     static Fire select(
@@ -483,6 +483,6 @@ public final class CandidateSelector {
                         proof,
                         evidence,
                         snapshot.timestampMillis()),
-                candidate.report().member() + " is chosen: " + proof);
+                candidate.report().member() + " is selected: " + proof);
     }
 }

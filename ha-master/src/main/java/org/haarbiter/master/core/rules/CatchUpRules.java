@@ -26,14 +26,14 @@ final class CatchUpRules {
     static Verdict check(GroupSnapshot snapshot) {
         return snapshot.adopted().phase() instanceof Phase.Preparing preparing
                 ? check(snapshot, preparing)
-                : new Skip("no planned switch is being prepared");
+                : new Skip("no switchover is being prepared");
     }
 
     private static Verdict check(GroupSnapshot snapshot, Phase.Preparing preparing) {
         Group group = snapshot.adopted();
         String failureReason = FailoverInitiator.failureReason(snapshot);
         if (failureReason != null) {
-            return abort(snapshot, group.primary() + " was lost before: " + failureReason);
+            return abort(snapshot, group.primary() + " failed during the preparation: " + failureReason);
         }
         String candidate = preparing.candidate();
         ReceivedReport lastReport = snapshot.reportOf(candidate);
@@ -41,7 +41,7 @@ final class CatchUpRules {
             return abort(
                     snapshot,
                     lastReport == null
-                            ? "nothing is heard of " + candidate
+                            ? candidate + " has not reported"
                             : candidate + " is " + snapshot.describe(candidate, lastReport));
         }
         String addressProblem = EligibilityCheck.unconfirmedAddress(snapshot, candidate);
@@ -57,8 +57,8 @@ final class CatchUpRules {
         MemberReport report = lastReport.report();
         boolean nearlyCaughtUp = lastReport.isReplicating() && report.lagMillis() <= MAX_LAG_MILLIS;
         if (!nearlyCaughtUp) {
-            String lagMessage = candidate + " isn't close behind " + group.primary() + ": "
-                    + (lastReport.isReplicating() ? report.lagMillis() + " ms" : "its replication stands still");
+            String lagMessage = candidate + " is lagging behind " + group.primary() + ": "
+                    + (lastReport.isReplicating() ? report.lagMillis() + " ms" : "its replication is stopped");
             return timedOut
                     ? abort(
                             snapshot,
@@ -69,24 +69,25 @@ final class CatchUpRules {
         boolean repointed =
                 repointedReplica == null || replicatesFrom(snapshot, repointedReplica, group.member(candidate));
         if (!repointed && !timedOut) {
-            return new Block(repointedReplica + " goes over to " + candidate);
+            return new Block(repointedReplica + " is being repointed to " + candidate);
         }
         if (repointedReplica != null && repointed && !hasCaughtUp(snapshot, repointedReplica) && !timedOut) {
-            return new Block(repointedReplica + " follows " + candidate
-                    + ", and hasn't received through it yet all that " + group.primary() + " had when it went over");
+            return new Block(
+                    repointedReplica + " replicates from " + candidate + ", but has not yet reached the position that "
+                            + group.primary() + " had at the time of repointing");
         }
         int hookMillis = snapshot.timeouts().hooks().switchoverMillis();
         if (hookMillis > 0 && veto == null) {
             return snapshot.phaseNanos() < Timeouts.nanos(hookMillis)
-                    ? new Block("the hook that runs before the switch hasn't ended yet")
-                    : abort(snapshot, "the hook that runs before the switch hasn't ended within " + hookMillis + " ms");
+                    ? new Block("the pre-switch hook has not finished yet")
+                    : abort(snapshot, "the pre-switch hook did not finish within " + hookMillis + " ms");
         }
-        String evidence = candidate + " is close behind"
+        String evidence = candidate + " is nearly caught up"
                 + (repointedReplica == null
                         ? ""
                         : repointed
-                                ? ", " + repointedReplica + " follows it"
-                                : ", " + repointedReplica + " doesn't yet");
+                                ? ", " + repointedReplica + " replicates from it"
+                                : ", " + repointedReplica + " is not repointed yet");
         return new Fire(
                 new SwitchStarted(
                         group.name(),
@@ -103,7 +104,7 @@ final class CatchUpRules {
                         Detection.NONE,
                         snapshot.evidence(),
                         snapshot.timestampMillis()),
-                group.primary() + " is drained now: " + evidence);
+                "draining " + group.primary() + ": " + evidence);
     }
 
     private static boolean replicatesFrom(GroupSnapshot snapshot, String replica, Member source) {

@@ -41,13 +41,14 @@ final class DnsRules {
             if (snapshot.timestamps().removedNames().contains(entry.getKey())) {
                 return new Fire(
                         new DnsEntries.TrafficClassDeleted(group.name(), entry.getKey(), snapshot.timestampMillis()),
-                        "no DNS server shows '" + entry.getKey() + "' any more");
+                        "no DNS server has records for '" + entry.getKey() + "' any more");
             }
             pendingClass = entry.getKey();
         }
         return new Skip(
                 pendingClass == null
-                        ? "no traffic class is to go"
-                        : "the name of the removed class '" + pendingClass + "' isn't known to be gone from the DNS");
+                        ? "no traffic class is being removed"
+                        : "the DNS records of the removed traffic class '" + pendingClass
+                                + "' are not verified to be gone");
     }
 }

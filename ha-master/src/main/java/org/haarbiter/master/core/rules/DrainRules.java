@@ -23,15 +23,15 @@ final class DrainRules {
     static Verdict checkPrimaryLost(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Draining)) {
-            return new Skip("no planned switch is under way");
+            return new Skip("no switchover is in progress");
         }
         String failureReason = FailoverInitiator.failureReason(snapshot);
         return failureReason == null
-                ? new Skip(group.primary() + " is there")
+                ? new Skip(group.primary() + " has not failed")
                 : FailoverInitiator.start(
                         snapshot,
                         Trigger.DRAIN_LOST,
-                        group.primary() + " was lost while drained: " + failureReason,
+                        group.primary() + " failed while drained: " + failureReason,
                         // The service is down now, so select the best candidate instead of the operator's target.
                         null);
     }
@@ -40,11 +40,11 @@ final class DrainRules {
     static Verdict selectCandidate(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Draining draining)) {
-            return new Skip("no planned switch is under way");
+            return new Skip("no switchover is in progress");
         }
         ReceivedReport primary = snapshot.reportOf(group.primary());
         if (primary == null || !primary.isFenced(group.epoch())) {
-            return new Skip(group.primary() + " isn't drained yet");
+            return new Skip(group.primary() + " is not drained yet");
         }
         List<ReceivedReport> ready = new ArrayList<>();
         for (Member replica : snapshot.reachableReplicas()) {
@@ -56,7 +56,7 @@ final class DrainRules {
             }
         }
         if (ready.isEmpty()) {
-            return new Skip(draining.candidate() + " doesn't hold everything of " + group.primary() + " yet");
+            return new Skip(draining.candidate() + " has not received all transactions of " + group.primary() + " yet");
         }
         ReceivedReport best = CandidateRanking.best(snapshot, ready);
         if (group.durability() == Durability.LOSSLESS && group.positionKind().streamed()) {
@@ -67,8 +67,9 @@ final class DrainRules {
                             best,
                             best.received(),
                             List.of(),
-                            "it opens once it has applied its stream to the end; " + group.primary() + " is drained")
-                    : new Skip(draining.candidate() + " hasn't been told yet how far its stream goes since "
+                            "it becomes writable once it has applied its stream to the end; " + group.primary()
+                                    + " is drained")
+                    : new Skip(draining.candidate() + " has not read the end position of its stream since "
                             + group.primary() + " was drained");
         }
         return CandidateSelector.select(
@@ -76,17 +77,17 @@ final class DrainRules {
                 best,
                 primary.received(),
                 List.of(),
-                "it holds everything that the drained primary " + group.primary() + " has");
+                "it has all transactions of the drained primary " + group.primary());
     }
 
     /** {@link Rule#ABORT_SWITCHOVER}. */
     static Verdict checkAbort(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Draining)) {
-            return new Skip("no planned switch is under way");
+            return new Skip("no switchover is in progress");
         }
         if (snapshot.phaseNanos() < Timeouts.nanos(snapshot.timeouts().waits().drainTimeoutMillis())) {
-            return new Block("the planned switch has time left");
+            return new Block("the switchover has not timed out yet");
         }
         String cause = "not drained and caught up within "
                 + snapshot.timeouts().waits().drainTimeoutMillis() + " ms";

@@ -16,18 +16,18 @@ final class DrillRule {
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Drilling)) {
-            return new Skip("no server is killed for a drill");
+            return new Skip("no kill drill is in progress");
         }
         String failureReason = FailoverInitiator.failureReason(snapshot);
         if (failureReason != null) {
-            return new Skip("the drill has hit " + group.primary() + ": " + failureReason);
+            return new Skip("the drill has taken down " + group.primary() + ": " + failureReason);
         }
         // The primary's lease is not renewed during the drill and must not expire.
         int timeoutMillis = snapshot.timeouts().leaseMillis() / 2;
         if (snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)) {
-            return new Skip("the agent of " + group.primary() + " is to kill its server");
+            return new Skip("waiting for the agent of " + group.primary() + " to kill its server");
         }
-        String cause = "the server of " + group.primary() + " wasn't killed within " + timeoutMillis + " ms";
+        String cause = "the server of " + group.primary() + " was not killed within " + timeoutMillis + " ms";
         return new Fire(
                 new SwitchEntries.DrillAborted(group.name(), group.epoch(), cause, snapshot.timestampMillis()), cause);
     }

@@ -92,7 +92,8 @@ public final class EvacuationRules {
         }
         return best != null
                 ? new Move(best.report().member(), "")
-                : new Move("", "nobody in " + site + " can take over: " + ineligibleReason(snapshot, formerPrimary));
+                : new Move(
+                        "", "no member in " + site + " can be promoted: " + ineligibleReason(snapshot, formerPrimary));
     }
 
     static Verdict checkEvacuate(GroupSnapshot snapshot) {
@@ -100,7 +101,7 @@ public final class EvacuationRules {
         SiteState siteState = snapshot.fleet().sites().get(site);
         Evacuation evacuation = siteState == null ? null : siteState.evacuation();
         if (evacuation == null || !evacuation.stage().avoidsSite()) {
-            return new Skip("its primary isn't in a site that is evacuated");
+            return new Skip("its primary is not in an evacuated site");
         }
         return mustEvacuate(snapshot, site, evacuation)
                 ? startSwitchover(
@@ -121,10 +122,10 @@ public final class EvacuationRules {
                     snapshot,
                     evacuation,
                     planFailback(snapshot, site, formerPrimary),
-                    "the groups of site " + site + " return",
+                    "failback to site " + site,
                     "FAILBACK");
         }
-        return new Skip("it needn't return to a site");
+        return new Skip("no failback is pending");
     }
 
     private static Verdict startSwitchover(
@@ -137,13 +138,12 @@ public final class EvacuationRules {
                 (long) RETRY_DRAIN_TIMEOUTS * snapshot.timeouts().waits().drainTimeoutMillis());
         if (snapshot.switches().abortedNanos() != Long.MIN_VALUE
                 && snapshot.nowNanos() - snapshot.switches().abortedNanos() < retryNanos) {
-            return new Skip(message + "; a planned switch was given up a moment ago, the next one is tried "
-                    + retryNanos / 1_000_000_000 + " s after it");
+            return new Skip(message + "; a switchover was just aborted and will be retried "
+                    + retryNanos / 1_000_000_000 + " s after that");
         }
         if (!snapshot.switches().inPriorityOrder() || snapshot.switches().inProgress() >= evacuation.parallelism()) {
-            return new Skip(
-                    message + "; it waits for its turn: " + snapshot.switches().inProgress()
-                            + " other groups are being switched, at most " + evacuation.parallelism() + " may be");
+            return new Skip(message + "; queued: " + snapshot.switches().inProgress()
+                    + " other groups are switching, and the limit is " + evacuation.parallelism());
         }
         return new Fire(SwitchoverInitiator.preparation(snapshot, move.target(), "rule " + rule, message), message);
     }
@@ -152,13 +152,13 @@ public final class EvacuationRules {
     private static @Nullable String moveBlocker(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Steady)) {
-            return "a switch is under way";
+            return "a switch is in progress";
         }
         Pause pause = snapshot.pause();
         if (pause != null) {
             return "it is paused by " + pause.actor() + ": " + pause.reason();
         }
-        return SwitchoverInitiator.isPrimaryHealthy(snapshot, group) ? null : group.primary() + " isn't well";
+        return SwitchoverInitiator.isPrimaryHealthy(snapshot, group) ? null : group.primary() + " is unhealthy";
     }
 
     private static String noTargetReason(GroupSnapshot snapshot, String site) {
@@ -167,13 +167,13 @@ public final class EvacuationRules {
             if (!member.site().equals(site)) {
                 reasons.add(
                         snapshot.isAvoided(member.site())
-                                ? member.name() + " is in " + member.site() + ", which is evacuated, too"
+                                ? member.name() + " is in " + member.site() + ", which is also evacuated"
                                 : ineligibleReason(snapshot, member.name()));
             }
         }
         return reasons.isEmpty()
                 ? "it has no member outside " + site
-                : "nobody outside " + site + " can take over: " + String.join("; ", reasons);
+                : "no member outside " + site + " can be promoted: " + String.join("; ", reasons);
     }
 
     /** The reason why a member cannot be a switchover target. */
@@ -181,16 +181,16 @@ public final class EvacuationRules {
         Member member = snapshot.adopted().member(name);
         ReceivedReport lastReport = snapshot.reportOf(name);
         if (lastReport == null || !snapshot.isFresh(name)) {
-            return "nothing is heard of " + name;
+            return name + " is unreachable";
         }
         if (!snapshot.isInState(ServerState.RUNNING, name)) {
             return name + " is " + lastReport.report().state().name().toLowerCase(java.util.Locale.ROOT);
         }
         if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-            return name + " is away";
+            return name + " is out of sync";
         }
         return EligibilityCheck.isElectable(snapshot, member)
-                ? name + " doesn't receive and apply what is written"
-                : name + " isn't electable";
+                ? name + " is not replicating"
+                : name + " is not electable";
     }
 }

@@ -19,7 +19,7 @@ final class FailoverInitiator {
         ReceivedReport lastReport = snapshot.reportOf(primary);
         if (snapshot.isUnreachable(primary)
                 && !snapshot.agents().activeClusters().contains(primary)) {
-            return "nothing heard for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms";
+            return "no heartbeat for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms";
         }
         if (lastReport == null) {
             return null;
@@ -52,7 +52,7 @@ final class FailoverInitiator {
         String queuedReason = snapshot.switches().queuedReason();
         return queuedReason == null
                 ? start(snapshot, trigger, cause, null)
-                : new Block(cause + "; it waits: " + queuedReason, true, Long.MAX_VALUE);
+                : new Block(cause + "; queued: " + queuedReason, true, Long.MAX_VALUE);
     }
 
     static Fire start(GroupSnapshot snapshot, Trigger trigger, String cause, @Nullable String target) {

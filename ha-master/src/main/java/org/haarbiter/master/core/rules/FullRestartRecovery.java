@@ -58,9 +58,9 @@ final class FullRestartRecovery {
                             sealed,
                             "it was restarted and " + describeLoss(lostMillis))
                     : new Block(group.primary() + " was restarted and " + describeLoss(lostMillis)
-                            + ": its replicas have another "
+                            + ": waiting another "
                             + (RESTART_WINDOW_NANOS - snapshot.phaseNanos()) / 1_000_000
-                            + " ms to come back with more");
+                            + " ms for its replicas to return with newer data");
         }
         if (!allSealed) {
             return null;
@@ -75,8 +75,7 @@ final class FullRestartRecovery {
             String memberWithData = nonEmpty.isEmpty() ? memberThatMayHaveData(snapshot) : null;
             if (memberWithData != null) {
                 return new Block(
-                        "all followers are empty, as " + group.primary() + " is, and " + memberWithData
-                                + " may have data",
+                        group.primary() + " and all its replicas are empty, but " + memberWithData + " may have data",
                         Remedy.manualRecovery(snapshot));
             }
             if (nonEmpty.isEmpty() && CandidateFilter.isEligibleAgain(snapshot, oldPrimary, sealing)) {
@@ -96,16 +95,17 @@ final class FullRestartRecovery {
                 if (newest.stream().noneMatch(eligible::contains)) {
                     String name = newest.get(0).report().member();
                     return new Block(
-                            name + " has newer data than " + best.report().member() + ", and isn't promoted by itself: "
+                            name + " has newer data than " + best.report().member()
+                                    + ", but cannot be promoted automatically: "
                                     + EligibilityCheck.ineligibleReason(snapshot, group.member(name)),
                             Remedy.manualRecovery(snapshot));
                 }
                 ReceivedReport survivor = survivorPossiblyAhead(snapshot, best, eligible);
                 if (survivor != null) {
                     return new Block(
-                            group.primary() + " came back empty, and it isn't known whether "
-                                    + best.report().member() + ", which was restarted, has all that "
-                                    + survivor.report().member() + " has",
+                            group.primary() + " came back empty, and it is unknown whether "
+                                    + best.report().member() + ", which was restarted, has all data of "
+                                    + survivor.report().member(),
                             Remedy.manualRecovery(snapshot));
                 }
                 ReceivedReport ahead = aheadOfLaggingCandidate(snapshot, best, nonEmpty);
@@ -126,8 +126,8 @@ final class FullRestartRecovery {
                         best,
                         best.received(),
                         sealed,
-                        group.primary() + " came back empty, and of what the restarts have left "
-                                + best.report().member() + " has the newest; it "
+                        group.primary() + " came back empty, and "
+                                + best.report().member() + " has the newest data that survived the restarts; it "
                                 + describeLoss(best.report().eligibility().lostMillis()));
             }
         }
@@ -202,7 +202,7 @@ final class FullRestartRecovery {
                 best,
                 best.received(),
                 sealed,
-                message + ", and " + best.report().member() + " has the newest");
+                message + ", and " + best.report().member() + " has the newest data");
     }
 
     /** A member, in sync or not, that may have data, or a removed member that may; null if there is none. */
@@ -280,10 +280,10 @@ final class FullRestartRecovery {
 
     private static String describeLoss(long lostMillis) {
         return lostMillis == 0
-                ? "has kept everything"
+                ? "has lost no data"
                 : lostMillis < 0
-                        ? "may lack the newest writes"
-                        : "may lack what was written in the last " + lostMillis + " ms before";
+                        ? "may be missing the latest writes"
+                        : "may be missing the last " + lostMillis + " ms of writes";
     }
 
     /**

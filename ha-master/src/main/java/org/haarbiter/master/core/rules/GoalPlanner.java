@@ -104,7 +104,7 @@ public final class GoalPlanner {
             long term,
             Timeouts timeouts) {
         if (group == null) {
-            return observeGoal(term, 0, "the group isn't adopted yet");
+            return observeGoal(term, 0, "the group is not adopted yet");
         }
         Member member = group.members().get(lastReport.report().member());
         if (member == null) {
@@ -119,11 +119,11 @@ public final class GoalPlanner {
                             .contains(lastReport.report().member())
                     && !lastReport.report().writable()) {
                 return fencedGoal(
-                        term, group, "it was removed, and joins once its history is known to be the primary's");
+                        term, group, "it was removed, and rejoins once it is verified to have no errant transactions");
             }
             return replicatesFromOldPrimary
-                    ? fencedGoal(term, group, "it follows another than the primary")
-                    : observeGoal(term, group.epoch(), "the member isn't part of the group yet");
+                    ? fencedGoal(term, group, "it replicates from a member other than the primary")
+                    : observeGoal(term, group.epoch(), "the member is not part of the group yet");
         }
         if (member.name().equals(group.primary())) {
             return primaryGoal(group, lastReport, reports, history, term, timeouts);
@@ -142,7 +142,7 @@ public final class GoalPlanner {
                     false,
                     primary.report().received(),
                     PeerList.NONE,
-                    "it is rebuilt from " + donor.name());
+                    "it is being rebuilt from " + donor.name());
         }
         OperatorOverrides.Fenced fenceOverride =
                 group.maintenance().overrides().fenced().get(member.name());
@@ -151,7 +151,7 @@ public final class GoalPlanner {
             return fencedGoal(term, group, fenceOverride.describe());
         }
         if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-            return fencedGoal(term, group, "it is away until its history is known to be part of the primary's");
+            return fencedGoal(term, group, "it is out of sync until it is verified to have no errant transactions");
         }
         return group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)
                 ? new Goal(
@@ -165,7 +165,7 @@ public final class GoalPlanner {
                         false,
                         "",
                         PeerList.NONE,
-                        "a switch is under way")
+                        "a switch is in progress")
                 : new Goal(
                         term,
                         group.epoch(),
@@ -185,7 +185,7 @@ public final class GoalPlanner {
                                 ? primary.report().received()
                                 : "",
                         PeerList.NONE,
-                        "follows " + source(group, member).name());
+                        "replica of " + source(group, member).name());
     }
 
     /**
@@ -236,7 +236,7 @@ public final class GoalPlanner {
                     false,
                     "",
                     PeerList.NONE,
-                    "a planned switch is under way");
+                    "a switchover is in progress");
         }
         // A member that reported its process as exited may be assumed to hold no lease, so never grant it one again.
         boolean exited = lastReport.report().state() == ServerState.DEAD;
@@ -244,7 +244,7 @@ public final class GoalPlanner {
             return fencedGoal(
                     term,
                     group,
-                    exited ? "its server has ended" : "its server was restarted since it was made primary");
+                    exited ? "its server has exited" : "its server was restarted since it was made primary");
         }
         if (group.phase() instanceof Phase.Drilling) {
             return new Goal(
@@ -258,7 +258,7 @@ public final class GoalPlanner {
                     false,
                     "",
                     PeerList.NONE,
-                    "a drill is under way");
+                    "a drill is in progress");
         }
         String targetPosition = group.phase() instanceof Phase.Promoting promoting ? promoting.targetPosition() : "";
         int requiredAcks = requiredAcks(group, lastReport, reports, history, timeouts);

@@ -38,13 +38,14 @@ public final class LogRecovery {
         SortedMap<String, EpochStamp> unknown = epochs.unknownTo(group);
         if (unknown.isEmpty()) {
             return epochs.isConfirmed(group)
-                    ? new Skip("no agent knows more than the log")
+                    ? new Skip("no agent is ahead of the log")
                     : blockUnconfirmed(snapshot, group);
         }
         EpochStamp newest = EpochReports.newest(unknown);
         String message =
                 "the masters have an older state than the agents, as after a restore from a backup: the log has epoch "
-                        + group.epoch() + " with primary " + group.primary() + ", but lacks the decisions known to "
+                        + group.epoch() + " with primary " + group.primary()
+                        + ", but is missing the decisions known to "
                         + unknown.entrySet().stream()
                                 .map(entry -> entry.getKey() + " (" + describe(entry.getValue()) + ")")
                                 .collect(Collectors.joining(", "));
@@ -56,7 +57,7 @@ public final class LogRecovery {
                 Math.max(epochs.lastChangeNanos(group), snapshot.leadership().listeningSinceNanos());
         if (snapshot.nowNanos() - sinceNanos < settleNanos) {
             return new Block(
-                    message + "; the masters wait two leases to rule out that other masters manage the group",
+                    message + "; the masters wait two lease periods to rule out that other masters manage the group",
                     new Remedy(
                             "Wait: the masters normally catch up automatically. If this persists, other masters respond to the"
                                     + " agents: remove either those or these from the agents' settings.",
@@ -87,7 +88,7 @@ public final class LogRecovery {
         Remedy promote = Remedy.manualAdoption(snapshot, "", "If no other member has newer data");
         return new Block(
                 "too few agents have reported since this master started to rule out a newer epoch than " + group.epoch()
-                        + ", which a log restored from a backup would lack",
+                        + ", which would be missing from a log restored from a backup",
                 promote.precededBy("Start the agents of " + String.join(", ", missing) + "."));
     }
 
@@ -207,7 +208,9 @@ public final class LogRecovery {
             // primary.
             return member.report().writable() || member.report().acceptedEpoch() > 0
                     ? GoalPlanner.fencedGoal(
-                                    goal.term(), group, "other members know a decision that the masters' log lacks")
+                                    goal.term(),
+                                    group,
+                                    "other members report a decision that is missing from the masters' log")
                             .withStamp(group.stamp())
                     : null;
         }

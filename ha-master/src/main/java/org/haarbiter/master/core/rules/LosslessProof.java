@@ -20,12 +20,12 @@ final class LosslessProof {
     static @Nullable String proofGap(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         if (group.requiredAcks() < 1) {
-            return "it isn't known that commits waited for acknowledgements";
+            return "commits are not known to have waited for acknowledgements";
         }
         long complete = countComplete(snapshot, sealed);
         if (complete < group.requiredSeals()) {
             return complete + " of the " + group.requiredSeals()
-                    + " followers that are needed are sealed with a whole history";
+                    + " required replicas are sealed with a complete history";
         }
         String ahead = outOfSyncAndAhead(snapshot, sealed);
         return ahead != null

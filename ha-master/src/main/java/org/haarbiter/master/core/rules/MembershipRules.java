@@ -65,7 +65,7 @@ final class MembershipRules {
                                 replica.name(),
                                 deadReport.report().detail(),
                                 snapshot.timestampMillis()),
-                        replica.name() + " has ended, and the others hold everything");
+                        replica.name() + " has exited, and the other replicas have all transactions");
             }
             unprovenMember = replica.name();
         }
@@ -78,15 +78,17 @@ final class MembershipRules {
             return outOfService;
         }
         if (unprovenMember != null) {
-            return new Skip(unprovenMember + " has ended, and it isn't proved yet that the others hold everything");
+            return new Skip(
+                    unprovenMember + " has exited, but the other replicas are not yet known to have all transactions");
         }
         return new Skip(group.replicas().stream()
                 .map(Member::name)
                 .filter(group::isOutOfService)
                 .findFirst()
-                .map(name -> name + " is to be out of service, and it isn't known yet that it is cut off and the others"
-                        + " hold everything")
-                .orElse("no follower has ended"));
+                .map(
+                        name -> name
+                                + " is being taken out of service; waiting until it is sealed and the other replicas have all transactions")
+                .orElse("no replica has exited"));
     }
 
     /**
@@ -184,7 +186,7 @@ final class MembershipRules {
                 return new Fire(
                         new MemberOutOfSync(
                                 group.name(), group.epoch(), name, "it is out of service", snapshot.timestampMillis()),
-                        name + " is out of service and cut off, and the others hold everything");
+                        name + " is out of service and sealed, and the other replicas have all transactions");
             }
         }
         return null;
@@ -196,12 +198,12 @@ final class MembershipRules {
         if (primary == null
                 || primary.report().writableEpoch() != group.epoch()
                 || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
-            return new Skip(group.primary() + " isn't known to be open");
+            return new Skip(group.primary() + " is not known to be writable");
         }
         // Promotion may have discarded transactions that it had received but could not apply.
         if (!primary.applied().covers(primary.received())
                 && !snapshot.probedAfter(primary.since().writableNanos(), primary)) {
-            return new Skip("it isn't known yet what " + group.primary() + " holds since it opened");
+            return new Skip("the position of " + group.primary() + " since it became writable is not known yet");
         }
         Fire settingsChange = checkElectableChanged(snapshot);
         if (settingsChange != null) {
@@ -240,14 +242,14 @@ final class MembershipRules {
                 continue;
             }
             if (report.rebuilding()) {
-                waitReason = report.member() + "'s data isn't whole: "
+                waitReason = report.member() + "'s data is incomplete: "
                         + report.problems().stream().map(Problem::text).collect(Collectors.joining(" "));
                 continue;
             }
             if (loggedMember != null
                     && loggedMember.donor() != null
                     && !hasReceivedRebuildGoal(snapshot, loggedMember, lastReport, primary)) {
-                waitReason = report.member() + " is to be rebuilt";
+                waitReason = report.member() + " is waiting to be rebuilt";
                 continue;
             }
             // A new member has had no goal, and replicates from the primary or has no source.
@@ -258,7 +260,7 @@ final class MembershipRules {
             // Any other member's position is final only once it is sealed at this epoch. Transactions from an old
             // source may still arrive, and an old primary's commits may still be waiting for acks.
             if (!newMember && (report.fencedEpoch() != group.epoch() || report.sealedEpoch() != group.epoch())) {
-                waitReason = report.member() + " isn't fenced and sealed yet, so what it holds isn't final";
+                waitReason = report.member() + " is not fenced and sealed yet, so its position is not final";
                 continue;
             }
             if (!lastReport.errantRelativeTo(primary).isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {
@@ -277,13 +279,13 @@ final class MembershipRules {
                             group.name(),
                             group.epoch(),
                             member,
-                            "what it holds is part of the primary's history: "
+                            "its position is part of the primary's history: "
                                     + lastReport.received().abbreviated()
                                     + (report.errantTransactions().isEmpty() ? "" : "; " + report.errantTransactions()),
                             snapshot.timestampMillis()),
                     report.member() + " joins");
         }
-        return new Skip(waitReason.isEmpty() ? "nobody waits to join" : waitReason);
+        return new Skip(waitReason.isEmpty() ? "no member is waiting to join" : waitReason);
     }
 
     /** True if the member's agent received the rebuild goal before it last reported the state of its data. */
@@ -305,9 +307,9 @@ final class MembershipRules {
         Long rejoinNanos = snapshot.timestamps().nextRejoinNanos().get(name);
         return rejoinNanos == null || rejoinNanos - snapshot.nowNanos() <= 0
                 ? null
-                : name + " has come and gone too often lately: it may join again in "
+                : name + " is flapping: it may rejoin in "
                         + (1 + (rejoinNanos - snapshot.nowNanos()) / 1_000_000_000)
-                        + " s (its agent's log says why it went)";
+                        + " s (see its agent's log for the cause)";
     }
 
     /** Updates a replica's electable flag if an operator has changed the setting since it was logged. */
@@ -364,7 +366,7 @@ final class MembershipRules {
                 || primary == null
                 || primary.report().writableEpoch() != group.epoch()
                 || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
-            return new Skip("nobody takes a copy by itself");
+            return new Skip("automatic resync does not apply");
         }
         List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
         for (Member member : group.members().values()) {
@@ -391,15 +393,15 @@ final class MembershipRules {
                                 reason,
                                 snapshot.evidence(),
                                 snapshot.timestampMillis()),
-                        member.name() + " takes a copy: " + reason);
+                        member.name() + " needs a full resync: " + reason);
             }
         }
-        return new Skip("nobody holds what " + group.primary() + " lacks");
+        return new Skip("no member has transactions that " + group.primary() + " is missing");
     }
 
     static String errantTransactions(ReceivedReport holder, ReceivedReport other) {
-        return holder.report().member() + " holds "
+        return holder.report().member() + " has errant transactions "
                 + holder.errantRelativeTo(other).abbreviated() + ", which "
-                + other.report().member() + " lacks";
+                + other.report().member() + " is missing";
     }
 }

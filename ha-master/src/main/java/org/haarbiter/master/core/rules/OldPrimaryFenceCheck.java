@@ -19,22 +19,21 @@ final class OldPrimaryFenceCheck {
             return unleasedWriter;
         }
         if (!snapshot.leaseExpired(primary)) {
-            return "its permission ends in " + (snapshot.leaseEndNanos(primary) - snapshot.nowNanos()) / 1_000_000
+            return "its lease expires in " + (snapshot.leaseEndNanos(primary) - snapshot.nowNanos()) / 1_000_000
                     + " ms";
         }
         if (snapshot.mayOutliveLease(primary)) {
-            return "its permission has run out, but nodes of it are at work, and take writes once they have"
-                    + " elected one of them, until the agent beside that one has fenced it (start the agents"
-                    + " of its nodes, or stop the nodes)";
+            return "its lease has expired, but some of its nodes are active; once they elect a node, they accept writes"
+                    + " until that node's agent fences the cluster (start the agents of its nodes, or stop the nodes)";
         }
         if (!snapshot.fenceDeadlinePassed(primary)) {
-            return "its permission has run out, and its agent has "
+            return "its lease has expired, and its agent has another "
                     + (snapshot.fencedByNanos(primary) - snapshot.nowNanos()) / 1_000_000
-                    + " ms more to close it, since its commits wait for acknowledgements";
+                    + " ms to fence it, because its commits wait for acknowledgements";
         }
-        return "its peers may have permitted it to go on: one of "
+        return "it may hold a peer lease: one of "
                 + String.join(", ", snapshot.adopted().peers())
-                + " must say that it does so no more";
+                + " must report that it no longer grants one";
     }
 
     /** The evidence that the old primary is not writable; null if that is not certain. */
@@ -44,12 +43,12 @@ final class OldPrimaryFenceCheck {
         ReceivedReport primaryReport = snapshot.reportOf(primary);
         boolean notClone = primaryReport == null || !LosslessProof.mayBeClone(snapshot, primaryReport);
         if (notClone && snapshot.primaryExited()) {
-            return "the process of " + primary + " has ended";
+            return "the process of " + primary + " has exited";
         }
         if (notClone && primaryReport != null && primaryReport.isFenced(group.epoch())) {
             return primary + " is fenced";
         }
-        return snapshot.fencedByLeaseExpiry() ? "the permission of " + primary + " has run out" : null;
+        return snapshot.fencedByLeaseExpiry() ? "the lease of " + primary + " has expired" : null;
     }
 
     /**

@@ -22,7 +22,7 @@ final class PauseRules {
         Group group = snapshot.adopted();
         String reason = Pause.expiryReason(group.maintenance().pause(), snapshot.timestampMillis());
         return reason == null
-                ? new Skip(group.maintenance().pause() == null ? "not paused" : "the pause isn't over")
+                ? new Skip(group.maintenance().pause() == null ? "not paused" : "the pause has not expired")
                 : new Fire(new Resumed(group.name(), "arbiter", reason, snapshot.timestampMillis()), reason);
     }
 
@@ -31,18 +31,18 @@ final class PauseRules {
         Group group = snapshot.adopted();
         for (Map.Entry<String, Pause> entry : group.maintenance().downtimes().entrySet()) {
             if (entry.getValue().hasExpired(snapshot.timestampMillis())) {
-                String reason = "its time is over (" + entry.getValue().actor() + ": "
+                String reason = "it has expired (" + entry.getValue().actor() + ": "
                         + entry.getValue().reason() + ")";
                 return new Fire(
                         new FleetEntries.DowntimeEnded(
                                 group.name(), entry.getKey(), "arbiter", reason, snapshot.timestampMillis()),
-                        entry.getKey() + " is under maintenance no more: " + reason);
+                        "the downtime of " + entry.getKey() + " has ended: " + reason);
             }
         }
         return new Skip(
                 group.maintenance().downtimes().isEmpty()
-                        ? "no member is under maintenance"
-                        : "under maintenance: "
+                        ? "no member is in downtime"
+                        : "in downtime: "
                                 + String.join(
                                         ", ", group.maintenance().downtimes().keySet()));
     }
@@ -64,7 +64,7 @@ final class PauseRules {
                         Trigger.PRIMARY_RESTARTED,
                         group.primary() + " was restarted while the group is paused",
                         group.primary())
-                : new Skip(group.primary() + " wasn't restarted");
+                : new Skip(group.primary() + " was not restarted");
     }
 
     /** {@link Rule#PAUSED}. */

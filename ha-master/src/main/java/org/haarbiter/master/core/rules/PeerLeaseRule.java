@@ -18,7 +18,7 @@ final class PeerLeaseRule {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         if (primary == null || primary.report().writableEpoch() != group.epoch()) {
-            return new Skip(group.primary() + " isn't known to be open");
+            return new Skip(group.primary() + " is not known to be writable");
         }
         TreeSet<String> desiredPeers = new TreeSet<>(group.desiredPeers());
         // The first list can be logged immediately: no primary uses a list before the log has one, and every later goal
@@ -27,7 +27,7 @@ final class PeerLeaseRule {
                 && snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.PEER_LEASE
                 && desiredPeers.stream().allMatch(snapshot::acceptsPeerRequests);
         if (!firstList && snapshot.replicasAttaching()) {
-            return new Skip("replicas attach to " + group.primary() + " first");
+            return new Skip("waiting for replicas to attach to " + group.primary());
         }
         // After that, a peer that is not yet in the list of the primary's agent could neither grant nor deny a lease.
         desiredPeers.removeIf(peer -> !firstList
@@ -37,12 +37,13 @@ final class PeerLeaseRule {
             return new Skip(
                     group.peers().isEmpty()
                             ? "without masters, " + group.primary() + " would be fenced"
-                            : "without masters, " + group.primary() + " goes on while the agents of "
-                                    + String.join(", ", group.peers()) + " permit it");
+                            : "without masters, " + group.primary() + " stays writable while the agents of "
+                                    + String.join(", ", group.peers()) + " renew its lease");
         }
         return new Fire(
                 new PeersChanged(group.name(), group.epoch(), desiredPeers, snapshot.timestampMillis()),
-                "the agent of " + group.primary() + (firstList ? " must ask " : " knows that it must ask ")
+                "the agent of " + group.primary()
+                        + (firstList ? " must request peer leases from " : " has confirmed its lease peers ")
                         + String.join(", ", desiredPeers));
     }
 }

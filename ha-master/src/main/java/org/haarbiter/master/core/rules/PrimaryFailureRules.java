@@ -17,12 +17,12 @@ final class PrimaryFailureRules {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         if (primary == null || !snapshot.isFresh(group.primary()) || !snapshot.primaryExited()) {
-            return new Skip("the process of " + group.primary() + " isn't known to have ended");
+            return new Skip("the process of " + group.primary() + " is not known to have exited");
         }
         return FailoverInitiator.startIfReady(
                 snapshot,
                 Trigger.PRIMARY_DEAD,
-                "the process of " + group.primary() + " has ended: "
+                "the process of " + group.primary() + " has exited: "
                         + primary.report().detail());
     }
 
@@ -32,7 +32,7 @@ final class PrimaryFailureRules {
         return snapshot.primaryRestarted() && snapshot.isInState(ServerState.RUNNING, group.primary())
                 ? FailoverInitiator.startOrQueue(
                         snapshot, Trigger.PRIMARY_RESTARTED, group.primary() + " was restarted and is fenced")
-                : new Skip(group.primary() + " wasn't restarted");
+                : new Skip(group.primary() + " was not restarted");
     }
 
     /** {@link Rule#PRIMARY_RESET}. */
@@ -48,11 +48,11 @@ final class PrimaryFailureRules {
         return primary == null
                         || !primary.report().rebuilding()
                         || primary.report().writableEpoch() != group.epoch()
-                ? new Skip("the log of " + group.primary() + " goes on")
+                ? new Skip("the log of " + group.primary() + " was not reset")
                 : FailoverInitiator.startIfReady(
                         snapshot,
                         Trigger.PRIMARY_RESET,
-                        "the log of " + group.primary() + " was reset: replicas would skip what it writes");
+                        "the log of " + group.primary() + " was reset: replicas would skip its new transactions");
     }
 
     /**
@@ -74,7 +74,7 @@ final class PrimaryFailureRules {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         if (primary == null || !snapshot.isInState(ServerState.HUNG, group.primary())) {
-            return new Skip(group.primary() + " isn't hung");
+            return new Skip(group.primary() + " is not hung");
         }
         return FailoverInitiator.startIfReady(
                 snapshot,

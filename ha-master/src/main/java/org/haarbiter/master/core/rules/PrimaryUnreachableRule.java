@@ -17,24 +17,25 @@ final class PrimaryUnreachableRule {
         Group group = snapshot.adopted();
         String primary = group.primary();
         if (!snapshot.isUnreachable(primary)) {
-            return new Skip(primary + " is heard of");
+            return new Skip(primary + " is reachable");
         }
         MemberReport unattached = snapshot.agents().unattached().get(primary);
         String cause =
-                "nothing heard of " + primary + " for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms"
+                "no heartbeat from " + primary + " for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms"
                         + (unattached == null
                                 ? ""
                                 : " (its agent runs, but cannot query the server: " + unattached.detail() + ")");
         String grantingPeer = snapshot.leaseGrantingPeer();
         if (grantingPeer != null) {
-            return new Block(cause + "; but its agent is there and writes go on by its peers' permission, that of "
-                    + grantingPeer + " among them: the masters and " + primary + " don't reach each other");
+            return new Block(
+                    cause + "; but its agent is running and writes continue on a lease from its peers, including "
+                            + grantingPeer + ": " + primary + " is partitioned from the masters");
         }
         if (snapshot.agents().activeClusters().contains(primary)) {
             // Only the agent of the elected node would fence the cluster.
             return new Block(
-                    cause + "; but agents of other nodes say that the cluster is at work, so only the agent beside"
-                            + " its elected node is gone or cut off, and the cluster may be taking writes (start that agent, or"
+                    cause + "; but the agents of other nodes report the cluster as active, so only the agent of"
+                            + " its elected node is down or partitioned, and the cluster may be accepting writes (start that agent, or"
                             + " stop its node)");
         }
         if (snapshot.switches().suspectedPartition() != null) {
@@ -56,10 +57,9 @@ final class PrimaryUnreachableRule {
                 continue;
             }
             if (group.durability() != Durability.LOSSLESS) {
-                return new Block(cause + "; but replica " + replica.name()
-                        + " still hears its server, so "
-                        + (unattached == null ? "its agent is gone or cut off and " : "")
-                        + "the server may be taking writes");
+                return new Block(cause + "; but replica " + replica.name() + " is still in contact with its server, so "
+                        + (unattached == null ? "its agent is down or partitioned and " : "")
+                        + "the server may be accepting writes");
             }
             // A partitioned agent fences its server when the lease expires, which stops new writes. If writes still
             // arrive after that, the agent is dead and the server is healthy.
@@ -67,7 +67,7 @@ final class PrimaryUnreachableRule {
                     snapshot.nowNanos() - Math.max(lastReport.since().receivedNanos(), snapshot.leaseEndNanos(primary));
             if (idleNanos < snapshot.heartbeatTimeoutNanos(primary)) {
                 return new Block(cause + "; but replica " + replica.name()
-                        + " still receives from its server: an agent's death isn't its server's");
+                        + " still receives from its server, so only its agent may have failed");
             }
         }
         return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);

@@ -17,15 +17,16 @@ final class PromotionRules {
     static Verdict checkComplete(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Promoting)) {
-            return new Skip("nobody is being promoted");
+            return new Skip("no promotion is in progress");
         }
         long writableNanos = snapshot.writableSinceNanos();
         if (writableNanos == Long.MAX_VALUE) {
-            return new Skip(group.primary() + " hasn't opened writes yet");
+            return new Skip(group.primary() + " is not writable yet");
         }
         if (snapshot.nowNanos() < snapshot.firstWritesDeadlineNanos()) {
             return new Block(
-                    group.primary() + " has opened writes, and its first clients go before the entry of that",
+                    group.primary()
+                            + " is writable; logging the completion is deferred until after the first client writes",
                     false,
                     snapshot.firstWritesDeadlineNanos());
         }
@@ -33,14 +34,14 @@ final class PromotionRules {
         return new Fire(
                 new SwitchCompleted(
                         group.name(), group.epoch(), snapshot.timestamps().switchDurations(), writableAtMillis),
-                group.primary() + " has opened writes");
+                group.primary() + " is writable");
     }
 
     /** {@link Rule#CANDIDATE_LOST}. */
     static Verdict checkCandidateLost(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!(group.phase() instanceof Phase.Promoting)) {
-            return new Skip("nobody is being promoted");
+            return new Skip("no promotion is in progress");
         }
         String failureReason = FailoverInitiator.failureReason(snapshot);
         String unleasedWriter = failureReason == null ? null : snapshot.unleasedWriter();
@@ -50,7 +51,7 @@ final class PromotionRules {
         if (failureReason != null
                 && snapshot.switches().suspectedPartition() != null
                 && snapshot.isUnreachable(group.primary())) {
-            return new Block("candidate " + group.primary() + " is silent; but "
+            return new Block("candidate " + group.primary() + " is unreachable; but "
                     + snapshot.switches().suspectedPartition());
         }
         return failureReason == null
@@ -58,7 +59,7 @@ final class PromotionRules {
                 : FailoverInitiator.start(
                         snapshot,
                         Trigger.CANDIDATE_LOST,
-                        "candidate " + group.primary() + " was lost: " + failureReason,
+                        "candidate " + group.primary() + " failed: " + failureReason,
                         null);
     }
 }

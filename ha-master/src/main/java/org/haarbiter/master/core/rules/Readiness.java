@@ -122,7 +122,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
                     ProblemCode.SEMI_SYNC_NOT_ACTIVE,
                     "Commits of " + group.primary()
                             + " are not known to wait for acknowledgements, so a failover could lose writes.",
-                    "Bring a replica up: commits wait again once it has caught up. If one is attached already, check that"
+                    "Start a replica: commits wait for acknowledgements again once it has caught up. If one is already attached, check that"
                             + " semi-sync replication is installed."));
         }
         Problem unmanaged = UnmanagedAcksRule.problem(snapshot);
@@ -161,7 +161,7 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         String name = replica.name();
         ReceivedReport lastReport = snapshot.reportOf(name);
         if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, name)) {
-            return name + ": it isn't known to run";
+            return name + ": it is not known to be running";
         }
         String ineligibleReason = EligibilityCheck.ineligibleReason(snapshot, replica);
         if (ineligibleReason != null) {
@@ -169,8 +169,8 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         }
         if (primaryWritable && !lastReport.isReplicating() && !snapshot.replicasAttaching()) {
             return lastReport.report().receiving()
-                    ? name + ": it doesn't apply what it receives"
-                    : name + ": it receives nothing from " + snapshot.adopted().primary();
+                    ? name + ": its applier is stopped"
+                    : name + ": it is not receiving from " + snapshot.adopted().primary();
         }
         Group group = snapshot.adopted();
         if (isolated && !lastReport.received().covers(group.floorPosition())) {

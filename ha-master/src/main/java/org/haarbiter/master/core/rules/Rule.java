@@ -8,96 +8,96 @@ import org.jspecify.annotations.Nullable;
 /** The leader's rules for a group, as an ordered table. Evaluation stops at the first rule that fires or blocks. */
 public enum Rule {
     ADOPT(
-            "A group is adopted once every expected member is heard of, one follows nobody, all others follow it, and nothing speaks against it.",
+            "A group is adopted once every registered member reports, exactly one has no source, all others replicate from it, and no check fails.",
             AdoptionRule::check),
     LOG_OUTDATED(
-            "Nothing is decided while an agent knows a decision that the log lacks, or too few agents have reported to tell; the group is adopted again once its members prove which is the primary.",
+            "No decisions are made while an agent reports a decision that is missing from the log, or too few agents have reported to rule that out; the group is adopted again once its members prove which is the primary.",
             LogRecovery::check),
     UNMANAGED_ACKS(
             "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
             UnmanagedAcksRule::check),
     COMPLETE(
-            "A switch is complete when the new primary says that it opened writes under the switch's epoch.",
+            "A switch is complete when the new primary reports that it is writable at the switch's epoch.",
             PromotionRules::checkComplete),
     CANDIDATE_LOST(
-            "A candidate that dies, hangs or falls silent before it has opened is given up for another; so is one that gets nowhere, where another could open at once.",
+            "A candidate that exits, hangs or becomes unreachable before it is writable is replaced; so is one that stalls while another could be promoted immediately.",
             PromotionRules::checkCandidateLost),
     PREPARE(
-            "Before a planned switch the candidate catches up and another replica goes over to it; then the primary is drained.",
+            "Before a switchover, the candidate catches up and another replica is repointed to it; then the primary is drained.",
             CatchUpRules::check),
     DRAIN_LOST(
-            "A planned switch becomes an unplanned one when the old primary is lost while it is drained.",
+            "A switchover becomes a failover if the old primary fails while it is drained.",
             DrainRules::checkPrimaryLost),
     SELECT_SWITCHOVER_CANDIDATE(
-            "In a planned switch the candidate is chosen once it holds everything that the drained primary has.",
+            "In a switchover, the candidate is selected once it has received all transactions of the drained primary.",
             DrainRules::selectCandidate),
     ABORT_SWITCHOVER(
-            "A planned switch whose primary can't be drained, or whose candidate doesn't catch up in time, is given up.",
+            "A switchover is aborted if the primary cannot be drained or the candidate does not catch up in time.",
             DrainRules::checkAbort),
     SELECT_FAILOVER_CANDIDATE(
-            "After a failure the candidate is chosen when it is proved that the old primary can't write and nothing is lost.",
+            "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost.",
             CandidateSelector::check),
     DNS_PUBLISHED(
             "The DNS part of a switch is complete when every authoritative server shows the new epoch.",
             DnsRules::checkPublished),
     TRAFFIC_CLASS_REMOVED(
-            "A traffic class that was removed is forgotten once no DNS server shows its name any more.",
+            "A removed traffic class is deleted once its records are gone from every DNS server.",
             DnsRules::checkClassRemoved),
     ACKS_DRIFTED(
-            "Where somebody else made commits wait for fewer acknowledgements, the log says so before they wait again.",
+            "If an external change lowers the required acks, the log records that before the setting is restored.",
             SemiSyncRules::checkDrift),
-    PAUSE_EXPIRED("A pause that was set for a while ends by itself.", PauseRules::checkPauseExpired),
-    DOWNTIME_EXPIRED("A member's maintenance ends by itself once its time is over.", PauseRules::checkDowntimeExpired),
+    PAUSE_EXPIRED("A pause with a duration ends automatically when it expires.", PauseRules::checkPauseExpired),
+    DOWNTIME_EXPIRED("A member's downtime ends automatically when it expires.", PauseRules::checkDowntimeExpired),
     DRILL(
-            "In a drill that kills the primary's server the rules for lost primaries do the rest; one that hits nothing ends.",
+            "After a drill kills the primary's server, the normal failover rules apply; a drill that fails to kill it is aborted.",
             DrillRule::check),
     RESTARTED_WHILE_PAUSED(
-            "A primary that is restarted while its group is paused opens again. If it has lost writes, a replica that has them is promoted.",
+            "A primary that is restarted while its group is paused becomes writable again. If it has lost writes, a replica that has them is promoted.",
             PauseRules::checkRestartWhilePaused),
-    PAUSED("A pause stops everything automatic; commands still work.", PauseRules::check),
-    PRIMARY_DEAD("When the primary's process has ended, a replica takes over.", PrimaryFailureRules::checkDead),
+    PAUSED("A pause stops all automatic actions; commands still work.", PauseRules::check),
+    PRIMARY_DEAD("When the primary's process exits, a replica is promoted.", PrimaryFailureRules::checkDead),
     PRIMARY_RESTARTED(
-            "A primary that was restarted comes up fenced; it opens again, or a replica does, under a new epoch.",
+            "A restarted primary starts fenced; it or a replica becomes writable at a new epoch.",
             PrimaryFailureRules::checkRestarted),
     PRIMARY_HUNG(
-            "When the primary's process lives but answers nothing, it is killed and a replica takes over.",
+            "When the primary's process is alive but does not respond, it is killed and a replica is promoted.",
             PrimaryFailureRules::checkHung),
     PRIMARY_RESET(
-            "When the log of a MySQL or MariaDB primary was reset, a replica takes over, which has everything from before; later writes may be lost, and the old primary must be rebuilt.",
+            "When the binary log of a MySQL or MariaDB primary was reset, a replica with all earlier writes is promoted; later writes may be lost, and the old primary must be rebuilt.",
             PrimaryFailureRules::checkReset),
     PRIMARY_UNREACHABLE(
-            "When neither the masters nor its replicas hear of the primary any more, a replica takes over.",
+            "When the primary is unreachable from both the masters and its replicas, a replica is promoted.",
             PrimaryUnreachableRule::check),
     PRIMARY_ISOLATED(
-            "When commits wait because no replica can connect to the primary, a replica takes over, provided that the failover is lossless and another replica can acknowledge.",
+            "When commits block because no replica can connect to the primary, a replica is promoted, provided that the failover is lossless and another replica can send acks.",
             IsolatedPrimaryRule::check),
     SWITCH_SCHEDULED(
-            "A planned switch that a person has scheduled is made when its time has come, or given up where it can't be made within ten minutes of it.",
+            "A scheduled switchover starts at its scheduled time, and is cancelled if it cannot start within ten minutes.",
             SwitchoverInitiator::checkScheduled),
     DECREASE_ACKS("Before commits may wait for fewer acknowledgements, the log says so.", SemiSyncRules::checkDecrease),
     SYNC_REPLICAS_LOST(
-            "When too few are left to acknowledge, commits wait for fewer; for none only where the group's policy says so.",
+            "When too few sync replicas are left, the required acks are lowered; to zero only if the group's policy allows it.",
             SemiSyncRules::check),
     MEMBER_OUT_OF_SYNC(
-            "A replica whose server has ended, that lacks what the primary has purged, or that a person has taken out of service, stops counting, once all others hold everything it can have acknowledged.",
+            "A replica that has exited, is missing transactions that the primary has purged, or was fenced by an operator is marked out of sync once all other replicas have everything it may have acknowledged.",
             MembershipRules::checkOutOfSync),
     MEMBER_JOINS(
-            "A fenced member whose history is part of the primary's follows it. One that comes and goes without end waits for up to 20 s each time.",
+            "A fenced member without errant transactions joins as a replica. A flapping member waits up to 20 s each time.",
             MembershipRules::checkJoin),
     MEMBER_RESYNC(
-            "A fenced Redis member that holds what the primary lacks has it saved, and takes a copy of the data.",
+            "A fenced Redis member with writes that the primary is missing saves its data and does a full resync.",
             MembershipRules::checkResync),
     UPDATE_LEASE_PEERS(
-            "Whoever may be promoted must permit a primary to go on without masters; the log says so before it counts.",
+            "Without masters, a primary needs a lease from every electable member; the log records these peers before they take effect.",
             PeerLeaseRule::check),
     INCREASE_ACKS(
-            "Once commits wait for more acknowledgements, the log says so, and proofs may count on it.",
+            "Once the primary requires more acks, the log records that, and the lossless proof may rely on it.",
             SemiSyncRules::checkIncrease),
     EVACUATE(
-            "A group whose primary is in an evacuated site is switched over to a member elsewhere, as planned.",
+            "A group whose primary is in an evacuated site is switched over to a member in another site.",
             EvacuationRules::checkEvacuate),
     FAILBACK(
-            "A group that left an evacuated site is switched back, as planned, once a person wants it back.",
+            "A group that left an evacuated site is switched back once an operator requests failback.",
             EvacuationRules::checkFailback);
 
     private final String description;

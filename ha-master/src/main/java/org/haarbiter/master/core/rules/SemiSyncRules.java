@@ -26,7 +26,7 @@ final class SemiSyncRules {
                 || !snapshot.isFresh(group.primary())
                 || primary.report().writableEpoch() != group.epoch()
                 || primary.report().requiredAcks() != required) {
-            return new Skip("commits aren't known to wait");
+            return new Skip("commits are not known to wait for acks");
         }
         MemberReport report = primary.report();
         long timeoutNanos = Timeouts.nanos(snapshot.timeouts().waits().syncReplicaTimeoutMillis());
@@ -34,17 +34,17 @@ final class SemiSyncRules {
         long shortfallNanos = tooFew ? snapshot.nowNanos() - primary.since().acksShortfallNanos() : 0;
         long waitedNanos = Timeouts.nanos(Math.max(0, report.waitingMillis()));
         if (!tooFew && waitedNanos == 0) {
-            return new Skip(report.syncReplicas() + " replicas acknowledge, " + required + " must");
+            return new Skip(report.syncReplicas() + " sync replica(s) attached, " + required + " required");
         }
         String evidence = tooFew
-                ? report.syncReplicas() + " replicas acknowledge, " + required + " must, for "
+                ? report.syncReplicas() + " sync replica(s) attached, " + required + " required, for "
                         + shortfallNanos / 1_000_000 + " ms"
                 : "a commit has waited " + report.waitingMillis() + " ms for an acknowledgement";
         // Count from when the current required acks were first reported; earlier waits were caused by another value.
         if (snapshot.nowNanos() - primary.since().requiredAcksNanos() < timeoutNanos
                 || Math.max(shortfallNanos, waitedNanos) < timeoutNanos) {
-            return new Skip(evidence + "; something is done about it after "
-                    + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms");
+            return new Skip(
+                    evidence + "; the timeout is " + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms");
         }
         // An attached replica that sends no acks is no better than a missing one.
         int remaining = Math.max(0, Math.min(report.syncReplicas(), required - 1));
@@ -52,19 +52,19 @@ final class SemiSyncRules {
             return changeAcks(
                     snapshot,
                     remaining,
-                    evidence + "; after a failure " + (group.replicas().size() - remaining + 1) + " of "
-                            + group.replicas().size() + " followers must be reached");
+                    evidence + "; a failover then needs " + (group.replicas().size() - remaining + 1) + " of "
+                            + group.replicas().size() + " replicas");
         }
         boolean replicasRejected = EligibilityCheck.primaryRejectsReplicas(snapshot);
         if (replicasRejected) {
-            evidence += "; each replica is there, and " + group.primary() + " refuses the account that it logs in with";
+            evidence += "; every replica is running, but " + group.primary() + " rejects the replication account";
         }
         NoSyncReplicaPolicy policy = group.policy().onNoSyncReplica();
         return policy == NoSyncReplicaPolicy.DEGRADE || (policy == NoSyncReplicaPolicy.WAIT && replicasRejected)
                 ? new Fire(
                         new Degraded(group.name(), group.epoch(), evidence, snapshot.timestampMillis()),
-                        "commits go on without acknowledgement: " + evidence)
-                : new Skip(evidence + "; writes wait, since on-no-sync-replica is "
+                        "commits continue without acknowledgement: " + evidence)
+                : new Skip(evidence + "; writes block because on-no-sync-replica is "
                         + policy.name().toLowerCase(Locale.ROOT));
     }
 
@@ -84,8 +84,8 @@ final class SemiSyncRules {
                 ? changeAcks(
                         snapshot,
                         primary.report().requiredAcks(),
-                        "somebody else changed the settings of " + group.primary())
-                : new Skip("commits wait for what the log says");
+                        "the settings of " + group.primary() + " were changed externally")
+                : new Skip("the required acks match the log");
     }
 
     /** {@link Rule#DECREASE_ACKS}. */
@@ -97,9 +97,9 @@ final class SemiSyncRules {
                         snapshot,
                         desired,
                         group.durability() == Durability.LOSSLESS
-                                ? group.replicas().size() + " followers"
+                                ? group.replicas().size() + " replicas"
                                 : "the group is " + group.policy().describe(group.positionKind()))
-                : new Skip("commits wait for no more acknowledgements than wanted");
+                : new Skip("the required acks do not exceed the desired acks");
     }
 
     /** {@link Rule#INCREASE_ACKS}. */
@@ -119,12 +119,12 @@ final class SemiSyncRules {
                         snapshot.timestamps().acksLoweredNanos() + 1,
                         snapshot.leadership().leaderSinceNanos()),
                 primary)) {
-            return new Skip("it isn't known yet that " + group.primary() + " has obeyed the newest answer");
+            return new Skip(group.primary() + " is not yet known to have applied its latest goal");
         }
         // The report of a long-delayed heartbeat is stale: the setting may have been changed again since.
         if (snapshot.nowNanos() - primary.probedNanos()
                 > Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis())) {
-            return new Skip("what is known of " + group.primary() + " is too old");
+            return new Skip("the latest probe of " + group.primary() + " is too old");
         }
         // Earlier commits may have waited for fewer acks, so the new number of replicas must have received them too.
         long caughtUp = !snapshot.probedAfter(primary.since().requiredAcksNanos(), primary)
@@ -136,9 +136,10 @@ final class SemiSyncRules {
                                 && r.received().covers(primary.received()))
                         .count();
         if (caughtUp < targetAcks) {
-            return new Skip(caughtUp + " followers are known to hold what was committed before commits waited for "
-                    + targetAcks);
+            return new Skip(
+                    caughtUp + " replica(s) are known to have all commits from before the required acks were raised to "
+                            + targetAcks);
         }
-        return changeAcks(snapshot, targetAcks, group.primary() + " says so");
+        return changeAcks(snapshot, targetAcks, "reported by " + group.primary());
     }
 }

@@ -51,8 +51,7 @@ public final class ServingSelector {
     private static boolean isHealthy(GroupSnapshot snapshot, String member, boolean wasHealthy) {
         ReceivedReport lastReport = snapshot.reportOf(member);
         if (snapshot.isUnreachable(member) || lastReport == null || !snapshot.isFresh(member)) {
-            return wasHealthy
-                    && !snapshot.isUnreachable(member); // a new leader has not listened long enough to know
+            return wasHealthy && !snapshot.isUnreachable(member); // a new leader has not listened long enough to know
         }
         Group group = snapshot.adopted();
         // Right after candidate selection, the replicas are still being repointed.

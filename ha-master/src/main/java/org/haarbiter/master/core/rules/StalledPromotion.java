@@ -32,7 +32,7 @@ final class StalledPromotion {
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         ReceivedReport candidate = snapshot.reportOf(group.primary());
-        String message = "waiting for " + group.primary() + " to open writes";
+        String message = "waiting for " + group.primary() + " to become writable";
         if (candidate == null || snapshot.writableSinceNanos() != Long.MAX_VALUE) {
             return new Block(message);
         }
@@ -51,7 +51,8 @@ final class StalledPromotion {
                 : FailoverInitiator.start(
                         snapshot,
                         Trigger.CANDIDATE_LOST,
-                        "candidate " + group.primary() + " can't open: " + reason + "; " + alternative + " could",
+                        "candidate " + group.primary() + " cannot become writable: " + reason + "; " + alternative
+                                + " could",
                         null);
     }
 

@@ -33,14 +33,14 @@ public final class SwitchoverInitiator {
         }
         if (!isPrimaryHealthy(snapshot, group)) {
             return CommandOutcome.rejected(
-                    group.primary() + " isn't well, so a planned switch can't be made (hactl failover " + group.name()
+                    group.primary() + " is unhealthy, so a switchover is not possible (hactl failover " + group.name()
                             + " --reason ... replaces it)");
         }
         if (targetName == null) {
             ReceivedReport best = CandidateSelector.bestReplica(snapshot);
             return best == null
-                    ? CommandOutcome.rejected("no electable follower of group '" + group.name()
-                            + "' is running and receives from " + group.primary() + describeIneligible(snapshot))
+                    ? CommandOutcome.rejected("no electable replica of group '" + group.name()
+                            + "' is running and replicating from " + group.primary() + describeIneligible(snapshot))
                     : prepare(snapshot, best, actor, reason);
         }
         Member member = group.members().get(targetName);
@@ -48,19 +48,21 @@ public final class SwitchoverInitiator {
             return rejectUnknownMember(group, targetName);
         }
         if (targetName.equals(group.primary())) {
-            return CommandOutcome.rejected(targetName + " is the primary of group '" + group.name() + "' already");
+            return CommandOutcome.rejected(targetName + " is already the primary of group '" + group.name() + "'");
         }
         ReceivedReport target = snapshot.reportOf(targetName);
         if (group.isOutOfService(targetName)) {
             return CommandOutcome.rejected(outOfServiceMessage(group, targetName));
         }
         if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-            return CommandOutcome.rejected(targetName + " doesn't follow " + group.primary() + " (hactl why "
-                    + group.name() + " says what keeps it away)");
+            return CommandOutcome.rejected(targetName + " does not replicate from " + group.primary() + " (hactl why "
+                    + group.name() + " shows why it is out of sync)");
         }
         if (target == null || !snapshot.isInState(ServerState.RUNNING, targetName)) {
-            return CommandOutcome.rejected(targetName + " can't be promoted: "
-                    + (target == null ? "nothing is heard of it" : "it is " + snapshot.describe(targetName, target)));
+            return CommandOutcome.rejected(targetName + " cannot be promoted: "
+                    + (target == null
+                            ? "its agent has not reported"
+                            : "it is " + snapshot.describe(targetName, target)));
         }
         return prepare(snapshot, target, actor, reason);
     }
@@ -83,17 +85,18 @@ public final class SwitchoverInitiator {
         }
         String olderReplicas = olderReplicas(snapshot, candidate);
         if (olderReplicas != null) {
-            return CommandOutcome.rejected(name + " is of release "
-                    + ServerVersion.of(candidate.report().version()) + ", and nobody of an older one could follow it: "
-                    + olderReplicas + " (upgrade another replica first)");
+            return CommandOutcome.rejected(name + " runs version "
+                    + ServerVersion.of(candidate.report().version())
+                    + ", and replicas with an older version could not replicate from it: " + olderReplicas
+                    + " (upgrade another replica first)");
         }
         if (!candidate.isReplicating()) {
-            return CommandOutcome.rejected(name + " doesn't receive and apply what " + group.primary()
-                    + " writes: it is " + snapshot.describe(name, candidate));
+            return CommandOutcome.rejected(name + " is not replicating from " + group.primary() + ": it is "
+                    + snapshot.describe(name, candidate));
         }
         return CommandOutcome.accepted(
                 preparation(snapshot, name, actor, reason),
-                "planned switch of group '" + group.name() + "' from " + group.primary() + " to " + name + " begins");
+                "switchover of group '" + group.name() + "' from " + group.primary() + " to " + name + " started");
     }
 
     /** The other replicas, if there are any and all run older versions than the candidate; otherwise null. */
@@ -145,8 +148,8 @@ public final class SwitchoverInitiator {
     }
 
     public static CommandOutcome rejectInProgress(Group group) {
-        return CommandOutcome.rejected("a switch of group '" + group.name() + "' is under way (hactl why "
-                + group.name() + " says what it waits for)");
+        return CommandOutcome.rejected("a switch of group '" + group.name() + "' is in progress (hactl why "
+                + group.name() + " shows what it is waiting for)");
     }
 
     public static CommandOutcome rejectUnknownMember(Group group, String member) {
@@ -179,23 +182,23 @@ public final class SwitchoverInitiator {
         Group group = snapshot.adopted();
         OperatorOverrides.Scheduled scheduled = group.maintenance().overrides().switchover();
         if (scheduled == null) {
-            return new Skip("no switch is scheduled");
+            return new Skip("no switchover is scheduled");
         }
         long lateMillis = snapshot.timestampMillis() - scheduled.atMillis();
         if (lateMillis < 0) {
-            return new Skip("there is to be a " + scheduled.describe());
+            return new Skip("a " + scheduled.describe() + " is scheduled");
         }
         CommandOutcome outcome = validate(snapshot, scheduled.target(), scheduled.actor(), scheduled.reason());
         LogEntry entry = outcome.entry();
         if (entry != null && lateMillis < OperatorOverrides.Scheduled.GRACE_MILLIS) {
-            return new Fire(entry, "the time has come: " + outcome.message());
+            return new Fire(entry, "as scheduled: " + outcome.message());
         }
-        String cause = entry == null ? outcome.message() : "its time passed while it couldn't be made";
+        String cause = entry == null ? outcome.message() : "it could not start within its time window";
         return lateMillis < OperatorOverrides.Scheduled.GRACE_MILLIS
-                ? new Skip("the time has come for the " + scheduled.describe() + ", and it can't be made yet: " + cause)
+                ? new Skip("the " + scheduled.describe() + " is due, but cannot start yet: " + cause)
                 : new Fire(
                         new SwitchEntries.SwitchoverUnscheduled(
                                 group.name(), scheduled.atMillis(), "arbiter", cause, snapshot.timestampMillis()),
-                        "the " + scheduled.describe() + " isn't made any more: " + cause);
+                        "the " + scheduled.describe() + " is cancelled: " + cause);
     }
 }

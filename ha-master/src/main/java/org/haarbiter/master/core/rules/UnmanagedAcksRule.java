@@ -125,7 +125,7 @@ final class UnmanagedAcksRule {
                 ProblemCode.UNMANAGED_SYNC_REPLICAS,
                 Problem.withPeriod("No failover is lossless: " + proofGap),
                 identified || !logged
-                        ? "Turn semi-sync off on each such replica or binlog consumer and reconnect it, or start ha-agent beside it."
+                        ? "Turn semi-sync off on each such replica or binlog consumer and reconnect it, or start ha-agent for it."
                         : "That connection has ended. Wait until the group's replicas have caught up with the primary.");
     }
 

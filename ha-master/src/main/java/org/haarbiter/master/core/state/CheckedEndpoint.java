@@ -118,7 +118,7 @@ public record CheckedEndpoint(String address, String site, int weight, int order
             return "order: " + order + " (must be 0 to " + MAX_WEIGHT + ")";
         }
         return capacity < 0 || capacity > MAX_CAPACITY
-                ? "capacity: " + capacity + " (must be 0 to " + MAX_CAPACITY + ", 0 for any)"
+                ? "capacity: " + capacity + " (must be 0 to " + MAX_CAPACITY + ", 0 for unlimited)"
                 : null;
     }
 }

@@ -71,7 +71,7 @@ public final class DnsEntries {
                             dnsEpoch + 1,
                             "epoch-raised",
                             actor,
-                            "the DNS holds epoch " + dnsEpoch + ": " + reason,
+                            "DNS has epoch " + dnsEpoch + ": " + reason,
                             new TreeMap<>()));
         }
     }
@@ -150,7 +150,7 @@ public final class DnsEntries {
                             current.epoch(),
                             "traffic-class-deleted",
                             "arbiter",
-                            "no DNS server shows '" + name + "' any more",
+                            "no DNS server has records for '" + name + "' any more",
                             details("traffic_class", name)));
         }
     }
@@ -195,8 +195,8 @@ public final class DnsEntries {
                             "serving-changed",
                             "arbiter",
                             single
-                                    ? "where clients are sent: " + details.get(first.name())
-                                    : "where clients of " + changed.size() + " groups are sent",
+                                    ? "serving members changed: " + details.get(first.name())
+                                    : "serving members of " + changed.size() + " groups changed",
                             single ? new TreeMap<>() : details));
         }
     }
@@ -274,7 +274,7 @@ public final class DnsEntries {
                                     0,
                                     "endpoints-removed",
                                     actor,
-                                    "no endpoints any more (before: " + before.describe() + "): " + reason,
+                                    "endpoint group removed (before: " + before.describe() + "): " + reason,
                                     details("reason", reason)));
         }
     }
@@ -310,7 +310,7 @@ public final class DnsEntries {
                                     0,
                                     "endpoint-dns-removed",
                                     "arbiter",
-                                    "no DNS server shows " + String.join(", ", removedNames) + " any more",
+                                    "no DNS server has records for " + String.join(", ", removedNames) + " any more",
                                     new TreeMap<>()));
         }
     }
@@ -347,7 +347,7 @@ public final class DnsEntries {
                                     0,
                                     "group-dns-removed",
                                     "arbiter",
-                                    "no DNS server shows names of " + String.join(", ", removedNames) + " any more",
+                                    "no DNS server has records for " + String.join(", ", removedNames) + " any more",
                                     new TreeMap<>()));
         }
     }
@@ -448,7 +448,7 @@ public final class DnsEntries {
                             actor,
                             "endpoint " + endpoint + " is "
                                     + (override == null
-                                            ? "left to the checks again"
+                                            ? "controlled by health checks again"
                                             : override.mode().describe())
                                     + ", clients are sent to " + String.join(", ", after.served()) + ": " + reason,
                             details("endpoint", endpoint, "reason", reason)));

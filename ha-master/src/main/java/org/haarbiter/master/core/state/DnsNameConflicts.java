@@ -14,13 +14,12 @@ public final class DnsNameConflicts {
             return classConflict;
         }
         if (state.group(name) != null || state.registeredGroup(name) != null) {
-            return "there is a group '" + name + "' of databases (another name)";
+            return "a database group '" + name + "' already exists (choose another name)";
         }
         for (StaticRecords records : state.records().values()) {
             if (records.name().equals(name)) {
-                return "'" + name + "' has " + records.type()
-                        + " records that were set by hand (first: hactl dns remove " + name + " " + records.type()
-                        + " --reason ...)";
+                return "'" + name + "' has static " + records.type() + " records (first: hactl dns remove " + name + " "
+                        + records.type() + " --reason ...)";
             }
         }
         return null;
@@ -33,7 +32,7 @@ public final class DnsNameConflicts {
     public static @Nullable String withEndpointGroup(ClusterState state, String name) {
         return state.endpoints().containsKey(name)
                 ? "the name '" + name
-                        + "' is that of a group of endpoints (another name, or first: hactl endpoint remove " + name
+                        + "' belongs to an endpoint group (choose another name, or first: hactl endpoint remove " + name
                         + " --reason ...)"
                 : null;
     }
@@ -46,7 +45,7 @@ public final class DnsNameConflicts {
         }
         return match == null
                 ? withEndpointGroup(state, name.toLowerCase(Locale.ROOT))
-                : "the name '" + name + "' is the same in DNS as that of group '" + match + "' (another name)";
+                : "the name '" + name + "' conflicts in DNS with group '" + match + "' (choose another name)";
     }
 
     /**
@@ -59,13 +58,13 @@ public final class DnsNameConflicts {
             return owner.name().equals(group)
                     ? null
                     : "the name '" + name + "' belongs to a traffic class of group '" + owner.name()
-                            + "' (another name, or remove that one first)";
+                            + "' (choose another name, or remove that class first)";
         }
         String deletedGroup = state.deletedGroupOfClass(name);
         return deletedGroup == null
                 ? null
-                : "the name '" + name + "' was that of a traffic class of group '" + deletedGroup
-                        + "', which is forgotten, and isn't gone from every DNS server yet (another name, or ask again later)";
+                : "the name '" + name + "' belonged to a traffic class of the deleted group '" + deletedGroup
+                        + "' and is not gone from every DNS server yet (choose another name, or retry later)";
     }
 
     /**

@@ -73,32 +73,32 @@ public record EndpointCheck(
         if (kind.isHttp() ? !path.matches(PATH_PATTERN) || path.length() > MAX_TEXT_LENGTH : !path.isEmpty()) {
             return "path: '" + path + "' ("
                     + (kind.isHttp()
-                            ? "must begin with / and hold no space, at most " + MAX_TEXT_LENGTH + " characters"
-                            : "only a check of HTTP or HTTPS asks for one")
+                            ? "must begin with / and contain no spaces, at most " + MAX_TEXT_LENGTH + " characters"
+                            : "only for HTTP or HTTPS checks")
                     + ")";
         }
         if (kind.isHttp()
                 ? expectedStatus != 0 && (expectedStatus < 100 || expectedStatus > 599)
                 : expectedStatus != 0) {
             return "expected-status: " + expectedStatus + " ("
-                    + (kind.isHttp() ? "must be 100 to 599" : "only a check of HTTP or HTTPS gets one")
+                    + (kind.isHttp() ? "must be 100 to 599" : "only for HTTP or HTTPS checks")
                     + ")";
         }
         if (kind.isHttp() ? expectedBody.length() > MAX_TEXT_LENGTH : !expectedBody.isEmpty()) {
             return "expected-body: " + expectedBody.length() + " characters ("
-                    + (kind.isHttp() ? "must be at most " + MAX_TEXT_LENGTH : "only a check of HTTP or HTTPS gets one")
+                    + (kind.isHttp() ? "must be at most " + MAX_TEXT_LENGTH : "only for HTTP or HTTPS checks")
                     + ")";
         }
         if (!host.isEmpty() && (kind == Kind.TCP || !host.matches(HOST_PATTERN))) {
             return "host: '" + host + "' ("
-                    + (kind == Kind.TCP ? "a connection alone names nobody" : "must be a host name, without a port")
+                    + (kind == Kind.TCP ? "not used by TCP checks" : "must be a host name, without a port")
                     + ")";
         }
         if (verifyCertificate && (!kind.usesTls() || host.isEmpty())) {
             return "certificate: trusted ("
                     + (kind.usesTls()
-                            ? "needs host: whose certificate should it be?"
-                            : "only a check of HTTPS or TLS sees one")
+                            ? "requires host, the name that the certificate must match"
+                            : "only for HTTPS or TLS checks")
                     + ")";
         }
         if (intervalMillis < MIN_INTERVAL_MILLIS || intervalMillis > MAX_INTERVAL_MILLIS) {
@@ -107,7 +107,7 @@ public record EndpointCheck(
         }
         if (timeoutMillis < MIN_TIMEOUT_MILLIS || timeoutMillis > intervalMillis) {
             return "timeout-millis: " + timeoutMillis + " (must be " + MIN_TIMEOUT_MILLIS + " to interval-millis, "
-                    + intervalMillis + ": an endpoint is asked once at a time)";
+                    + intervalMillis + ", so that checks do not overlap)";
         }
         if (rise < 1 || rise > MAX_COUNT) {
             return "rise: " + rise + " (must be 1 to " + MAX_COUNT + ")";

@@ -74,7 +74,7 @@ public record EndpointGroup(
             return "endpoints: " + endpoints.size() + " (must be 1 to " + MAX_ENDPOINTS + ")";
         }
         if (minHealthy < 0 || minHealthy > endpoints.size()) {
-            return "min-healthy: " + minHealthy + " (must be 0 to " + endpoints.size() + ", as many as there are)";
+            return "min-healthy: " + minHealthy + " (must be 0 to " + endpoints.size() + ", the number of endpoints)";
         }
         String checkProblem = check.problem();
         if (checkProblem != null) {
@@ -90,18 +90,18 @@ public record EndpointGroup(
             String duplicate = byAddress.put(entry.getValue().address(), entry.getKey());
             if (duplicate != null) {
                 return "endpoint " + entry.getKey() + ": address: "
-                        + entry.getValue().address() + " (is that of " + duplicate + " already)";
+                        + entry.getValue().address() + " (already used by " + duplicate + ")";
             }
             hasCapacities |= entry.getValue().capacity() > 0;
         }
         for (Map.Entry<String, Long> load : loads.entrySet()) {
             if (load.getValue() < 1 || load.getValue() > CheckedEndpoint.MAX_CAPACITY) {
-                return "load of " + (load.getKey().isEmpty() ? "everybody" : "region " + load.getKey()) + ": "
-                        + load.getValue() + " (must be 1 to " + CheckedEndpoint.MAX_CAPACITY + ")";
+                return "load of " + (load.getKey().isEmpty() ? "clients outside any region" : "region " + load.getKey())
+                        + ": " + load.getValue() + " (must be 1 to " + CheckedEndpoint.MAX_CAPACITY + ")";
             }
         }
         if (!loads.isEmpty() && !hasCapacities) {
-            return "loads: " + loads + " (need the capacity of an endpoint at least to be held against)";
+            return "loads: " + loads + " (at least one endpoint must have a capacity)";
         }
         return allExcludedProblem();
     }
@@ -125,14 +125,14 @@ public record EndpointGroup(
         return hasOtherEligible
                 ? null
                 : "no other endpoint of '" + name
-                        + "' is healthy, and a name must lead somewhere (mend another, or hold"
-                        + " one in: hactl endpoint hold " + name + " " + alternative + " --in --reason ...)";
+                        + "' is healthy, and the name must resolve to at least one (fix another, or force"
+                        + " one up: hactl endpoint hold " + name + " " + alternative + " --in --reason ...)";
     }
 
     private @Nullable String allExcludedProblem() {
         return endpoints.values().stream().allMatch(CheckedEndpoint::isExcluded)
                 ? "endpoints: " + String.join(", ", endpoints.keySet())
-                        + " (one at least must not be drained or held out: a name must lead somewhere)"
+                        + " (at least one must not be drained or forced down, so that the name resolves)"
                 : null;
     }
 
@@ -297,9 +297,9 @@ public record EndpointGroup(
                         + " (" + checked.state().reason() + ")");
             }
             if (previous.state().served() != checked.state().served()) {
-                parts.add(checked.state().served() ? "clients are sent to it" : "no clients are sent to it any more");
+                parts.add(checked.state().served() ? "clients are sent to it" : "clients are no longer sent to it");
             } else if (checked.state().served() && !checked.isEligible()) {
-                parts.add("clients are sent to it all the same, since fewer than " + Math.max(1, minHealthy)
+                parts.add("clients are still sent to it, because fewer than " + Math.max(1, minHealthy)
                         + " would be left");
             } else if (checked.state().override() != null) {
                 parts.add("it stays " + checked.state().override().mode().describe());
@@ -314,8 +314,8 @@ public record EndpointGroup(
         List<String> descriptions = new ArrayList<>();
         endpoints.forEach((endpoint, checked) -> descriptions.add(
                 endpoint + " " + checked.address() + (checked.site().isEmpty() ? "" : " in " + checked.site())));
-        return String.join(", ", descriptions) + "; " + (mode == Mode.ALL ? "all" : "the first") + " of the healthy, "
-                + Math.max(1, minHealthy) + " at least; " + check.describe() + " every " + check.intervalMillis()
-                + " ms";
+        return String.join(", ", descriptions) + "; " + (mode == Mode.ALL ? "all" : "the first")
+                + " of the healthy endpoints, at least " + Math.max(1, minHealthy) + "; " + check.describe() + " every "
+                + check.intervalMillis() + " ms";
     }
 }

@@ -168,17 +168,17 @@ public record EndpointWeights(SortedMap<String, SortedMap<String, Integer>> perM
         if (!demand.loadKnown || (excessLoad == 0 && overflowTargets.isEmpty())) {
             return "";
         }
-        String prefix = "The clients of " + (region.isEmpty() ? "no region" : "region " + region) + " send "
-                + group.loads().get(region);
+        String prefix = "The clients " + (region.isEmpty() ? "outside any region" : "of region " + region)
+                + " have a load of " + group.loads().get(region);
         return prefix
                 + (overflowTargets.isEmpty()
                         ? ""
-                        : ", more than " + String.join(", ", demand.preferred()) + " can hold: the rest goes to "
+                        : ", more than " + String.join(", ", demand.preferred()) + " can handle: the excess goes to "
                                 + String.join(", ", overflowTargets))
                 + (excessLoad == 0
                         ? ""
                         : (overflowTargets.isEmpty() ? "," : ", and") + " " + excessLoad
-                                + " more than all that are served can hold");
+                                + " more than all served endpoints can handle");
     }
 
     private static CheckedEndpoint endpointOf(EndpointGroup group, String endpoint) {

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /** Helpers that entries share when they are applied. */
 public final class Entries {
     static String abortMessage(Group group, String cause) {
-        return "given up, " + group.primary() + " stays primary: " + cause;
+        return "aborted, " + group.primary() + " stays primary: " + cause;
     }
 
     static ClusterState applyPause(

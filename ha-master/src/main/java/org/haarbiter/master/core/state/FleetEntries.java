@@ -28,7 +28,7 @@ public final class FleetEntries {
         public ClusterState applyTo(ClusterState state, long index) {
             Pause pause = new Pause(
                     actor, reason, timestampMillis, durationMillis == 0 ? 0 : timestampMillis + durationMillis);
-            String text = reason + (durationMillis == 0 ? "" : " (for " + durationMillis / 1_000 + " s at the most)");
+            String text = reason + (durationMillis == 0 ? "" : " (for at most " + durationMillis / 1_000 + " s)");
             return applyPause(state, this, index, pause, "paused", actor, text);
         }
     }
@@ -67,8 +67,7 @@ public final class FleetEntries {
                             current.epoch(),
                             "downtime-started",
                             actor,
-                            member + " is under maintenance for " + durationMillis / 1_000 + " s at the most: "
-                                    + reason,
+                            member + " is in downtime for at most " + durationMillis / 1_000 + " s: " + reason,
                             details("member", member)));
         }
     }
@@ -90,7 +89,7 @@ public final class FleetEntries {
                                     current.epoch(),
                                     "downtime-ended",
                                     actor,
-                                    member + " is under maintenance no more: " + reason,
+                                    member + " is no longer in downtime: " + reason,
                                     details("member", member)));
         }
     }
@@ -109,7 +108,7 @@ public final class FleetEntries {
             Pause pause = new Pause(
                     actor, reason, timestampMillis, durationMillis == 0 ? 0 : timestampMillis + durationMillis);
             String text = "site " + site + ": " + reason
-                    + (durationMillis == 0 ? "" : " (for " + durationMillis / 1_000 + " s at the most)");
+                    + (durationMillis == 0 ? "" : " (for at most " + durationMillis / 1_000 + " s)");
             return state.withSite(
                     site,
                     new SiteState(pause, state.site(site).evacuation()),
@@ -155,14 +154,13 @@ public final class FleetEntries {
                 return state;
             }
             String description = switch (action) {
-                case EVACUATE -> "its primaries go elsewhere, " + parallelism + " groups at a time at the most";
-                case STOP -> "no further group is moved";
+                case EVACUATE -> "its primaries are moved to other sites, at most " + parallelism + " groups at a time";
+                case STOP -> "no further groups are moved";
                 case FAILBACK ->
                     after == null
-                            ? "its evacuation is over, and no group has to come back"
-                            : after.movedGroups().size() + " groups come back, " + parallelism
-                                    + " at a time at the most";
-                case END -> "its evacuation is over, and every group stays where it is";
+                            ? "its evacuation has ended, and no group needs to fail back"
+                            : after.movedGroups().size() + " groups fail back, at most " + parallelism + " at a time";
+                case END -> "its evacuation has ended, and every group keeps its current primary";
             };
             return state.withSite(
                     site,

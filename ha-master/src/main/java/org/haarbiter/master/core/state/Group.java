@@ -238,8 +238,8 @@ public record Group(
      * purged.
      */
     public String rebuildRequiredMessage(String member) {
-        return "lacks transactions that " + primaryTerm.primary() + " has purged: hactl rebuild " + name + " " + member
-                + " --reason ...";
+        return "is missing transactions that " + primaryTerm.primary() + " has purged: hactl rebuild " + name + " "
+                + member + " --reason ...";
     }
 
     /** The hosts at which a member serves clients: its own address, or the addresses of a cluster's nodes. */

@@ -23,22 +23,22 @@ public final class Invariants {
         if (current == null) {
             return previous == null || hasTombstone(after, previous)
                     ? null
-                    : "group " + entry.group() + " has vanished";
+                    : "group " + entry.group() + " disappeared without a tombstone";
         }
         String subject = "group " + current.name();
         GroupTombstone tombstone = before.tombstones().get(current.name());
         if (tombstone != null && current.epoch() <= tombstone.epoch()) {
-            return subject + ": its epoch is " + current.epoch() + ", and a group of its name was forgotten at "
+            return subject + ": its epoch is " + current.epoch() + ", but a group of that name was deleted at epoch "
                     + tombstone.epoch();
         }
         if (after.registeredGroup(current.name()) != null) {
-            return subject + " is adopted and expected at once";
+            return subject + " is both adopted and registered";
         }
         if (!current.members().containsKey(current.primary())) {
-            return subject + ": primary " + current.primary() + " is no member";
+            return subject + ": primary " + current.primary() + " is not a member";
         }
         if (current.dns().publishedEpoch() > current.epoch()) {
-            return subject + ": names of epoch " + current.dns().publishedEpoch() + " are published at epoch "
+            return subject + ": DNS records of epoch " + current.dns().publishedEpoch() + " are published at epoch "
                     + current.epoch();
         }
         if (previous == null || previous.equals(current)) {
@@ -51,7 +51,7 @@ public final class Invariants {
         if (current.epoch() < previous.epoch()
                 || current.dns().publishedEpoch() < previous.dns().publishedEpoch()) {
             return subject + ": its epoch went from " + previous.epoch() + " to " + current.epoch()
-                    + ", its names from " + previous.dns().publishedEpoch() + " to "
+                    + ", its published DNS epoch from " + previous.dns().publishedEpoch() + " to "
                     + current.dns().publishedEpoch();
         }
         boolean primaryChanged = !current.primary().equals(previous.primary())
@@ -64,7 +64,7 @@ public final class Invariants {
                         || !selecting
                         || !(current.phase() instanceof Phase.Promoting))) {
             return subject + ": the primary went from " + previous.primary() + " to " + current.primary()
-                    + " although nobody was being chosen";
+                    + " outside a candidate selection";
         }
         return null;
     }

@@ -7,16 +7,16 @@ public enum MasterChange {
     /** The master no longer votes. */
     REMOVED("master-removed", "is removed"),
     /** The leader is being removed. Recorded beforehand, because it cannot write to the log afterwards. */
-    LEAVING("master-leaving", "leads and is being removed"),
+    LEAVING("master-leaving", "is the leader and is being removed"),
     /** The master was leaving, but the removal failed. */
-    REMOVAL_FAILED("master-removal-failed", "stays a master, its removal failed"),
+    REMOVAL_FAILED("master-removal-failed", "could not be removed"),
     /**
      * Leadership is being transferred to the master. Recorded beforehand, because the current leader cannot write to
      * the log afterwards.
      */
-    LEADER_TRANSFER("leader-transfer", "is to take over the lead"),
+    LEADER_TRANSFER("leader-transfer", "is taking over leadership"),
     /** The leadership transfer to the master failed. */
-    LEADER_TRANSFER_FAILED("leader-transfer-failed", "doesn't take over the lead");
+    LEADER_TRANSFER_FAILED("leader-transfer-failed", "did not take over leadership");
 
     private final String kind;
     private final String description;

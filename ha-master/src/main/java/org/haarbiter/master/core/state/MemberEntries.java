@@ -134,7 +134,7 @@ public final class MemberEntries {
                             actor,
                             "adopted with primary " + initial.primary() + " and " + (members.size() - 1) + " replicas"
                                     + (outdated == null ? "" : ", replacing the log's outdated epoch " + replacedEpoch)
-                                    + (acceptDataLoss ? "; data loss accepted by a person" : ""),
+                                    + (acceptDataLoss ? "; data loss accepted by an operator" : ""),
                             details(
                                     "evidence",
                                     evidence,
@@ -177,7 +177,7 @@ public final class MemberEntries {
                             0,
                             "group-registered",
                             registered.actor(),
-                            "expected at " + addresses + ", to be "
+                            "registered with members " + addresses + " and policy "
                                     + registered.policy().describe(registered.positionKind()) + ": "
                                     + registered.reason(),
                             details("engine", registered.engine(), "members", addresses)));
@@ -207,7 +207,7 @@ public final class MemberEntries {
                                         epoch,
                                         "group-deleted",
                                         actor,
-                                        "gone for good, with members "
+                                        "deleted, with members "
                                                 + String.join(
                                                         ", ", current.members().keySet()) + ": " + reason,
                                         details("primary", current.primary())));
@@ -242,8 +242,8 @@ public final class MemberEntries {
                 return state;
             }
             String description = ownerCluster.isEmpty()
-                    ? "no other cluster keeps it any more"
-                    : (released ? "released to cluster " : "left to cluster ") + ownerCluster;
+                    ? "no longer managed by another cluster"
+                    : (released ? "released to cluster " : "managed by cluster ") + ownerCluster;
             return state.withOwner(
                     group,
                     ownerCluster,
@@ -279,7 +279,7 @@ public final class MemberEntries {
                             epoch,
                             known ? "member-rejoined" : "member-joined",
                             "arbiter",
-                            member.name() + (known ? " follows again" : " is a new replica"),
+                            member.name() + (known ? " has rejoined as a replica" : " is a new replica"),
                             details("member", member.name(), "evidence", evidence)));
         }
     }
@@ -305,7 +305,7 @@ public final class MemberEntries {
                             epoch,
                             "member-out-of-sync",
                             "arbiter",
-                            member + " no longer counts as an acknowledger",
+                            member + " is out of sync and no longer counts as a sync replica",
                             details("member", member, "evidence", evidence)));
         }
     }
@@ -337,7 +337,7 @@ public final class MemberEntries {
                             epoch,
                             "member-removed",
                             actor,
-                            member + " is no member any more: " + reason,
+                            member + " is no longer a member: " + reason,
                             details("member", member)));
         }
     }
@@ -437,7 +437,7 @@ public final class MemberEntries {
                             epoch,
                             "rebuild-started",
                             actor,
-                            member + " is rebuilt from " + donor + ": " + reason,
+                            member + " is being rebuilt from " + donor + ": " + reason,
                             details));
         }
     }

@@ -18,7 +18,7 @@ public record Pause(String actor, String reason, long timestampMillis, long unti
     /** The reason why this duration is invalid; null if it is valid. */
     public static @Nullable String problem(long durationMillis) {
         return durationMillis < 0 || durationMillis > MAX_MILLIS
-                ? "for: " + durationMillis + " ms (must be 1 to " + MAX_MILLIS + ", or 0 until somebody ends it)"
+                ? "for: " + durationMillis + " ms (must be 1 to " + MAX_MILLIS + ", or 0 for no expiry)"
                 : null;
     }
 
@@ -31,7 +31,7 @@ public record Pause(String actor, String reason, long timestampMillis, long unti
     public static @Nullable String expiryReason(@Nullable Pause pause, long nowMillis) {
         return pause == null || !pause.hasExpired(nowMillis)
                 ? null
-                : "the pause of " + pause.actor() + " was to last for "
+                : "the pause set by " + pause.actor() + " expired after "
                         + (pause.untilMillis - pause.timestampMillis) / 1_000 + " s: " + pause.reason();
     }
 }

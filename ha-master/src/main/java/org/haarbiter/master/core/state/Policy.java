@@ -56,7 +56,7 @@ public record Policy(
                     + ", switched last)";
         }
         if (maxLagMillis < 0 || maxLagTransactions < 0) {
-            return "a candidate's lag is limited to " + maxLagMillis + " ms and " + maxLagTransactions
+            return "the lag limits are " + maxLagMillis + " ms and " + maxLagTransactions
                     + " transactions (neither may be negative)";
         }
         return durability == Durability.BOUNDED && maxLagMillis == 0 && maxLagTransactions == 0

@@ -64,10 +64,8 @@ public final class PolicyEntries {
                             "degraded",
                             "arbiter",
                             current.positionKind().maxRequiredAcks() > 0
-                                    ? "commits go on without acknowledgement, and no switch is automatic until they wait"
-                                            + " again"
-                                    : "writes go on without any replica, and no switch is automatic until one is attached"
-                                            + " again",
+                                    ? "commits continue without acknowledgement; automatic failover is disabled until they wait for acks again"
+                                    : "writes continue without any replica; automatic failover is disabled until one is attached again",
                             details("evidence", evidence)));
         }
     }
@@ -146,8 +144,8 @@ public final class PolicyEntries {
                             epoch,
                             "peers-changed",
                             "arbiter",
-                            "without masters, " + current.primary() + " goes on while the agents of " + names
-                                    + " permit it",
+                            "without masters, " + current.primary() + " stays writable while the agents of " + names
+                                    + " renew its lease",
                             details("peers", names)));
         }
     }

@@ -34,7 +34,7 @@ public record RegisteredGroup(
     public RegisteredGroup {
         members = Collections.unmodifiableSortedSet(new TreeSet<>(members));
         if (members.isEmpty()) {
-            throw new IllegalArgumentException("group " + group + " is expected without any member");
+            throw new IllegalArgumentException("group " + group + " is registered without members");
         }
     }
 

@@ -53,14 +53,14 @@ public record ServingMembers(SortedSet<String> healthy, SortedMap<String, Sorted
         all.addAll(before.healthy);
         for (String member : all) {
             if (!healthy.contains(member)) {
-                changes.add(member + " is left out");
+                changes.add(member + " is excluded");
             } else if (!before.healthy.contains(member)) {
                 changes.add(member + " is back");
             }
         }
         hosts.forEach((member, addresses) -> {
             if (!addresses.equals(before.hosts.get(member))) {
-                changes.add(member + " is reached at " + String.join(", ", addresses));
+                changes.add(member + " serves at " + String.join(", ", addresses));
             }
         });
         return String.join("; ", changes);

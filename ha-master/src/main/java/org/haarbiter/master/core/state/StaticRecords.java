@@ -38,18 +38,17 @@ public record StaticRecords(String name, String type, String region, int ttlSeco
             return existing.containsKey(key()) ? null : "there are no records " + key();
         }
         if (equals(existing.get(key()))) {
-            return "the records " + key() + " are that already";
+            return "the records " + key() + " already have these values";
         }
         if (!existing.containsKey(key()) && existing.size() >= MAX_RECORD_SETS) {
-            return "there are " + existing.size() + " names and types of records already (at most " + MAX_RECORD_SETS
-                    + ")";
+            return "there are already " + existing.size() + " record sets (at most " + MAX_RECORD_SETS + ")";
         }
         for (StaticRecords other : existing.values()) {
             if (other.name.equals(name)
                     && !other.type.equals(type)
                     && (type.equals(CNAME) || other.type.equals(CNAME))) {
                 return "'" + name + "' has " + other.type
-                        + " records, and a name that has a CNAME record can have no other (remove those first)";
+                        + " records, and a CNAME record cannot coexist with other records (remove those first)";
             }
         }
         return null;

@@ -69,7 +69,7 @@ public final class SwitchEntries {
                                     current.epoch(),
                                     "switchover-unscheduled",
                                     actor,
-                                    "there is no " + schedule.describe() + " any more: " + reason,
+                                    "the " + schedule.describe() + " is cancelled: " + reason,
                                     new TreeMap<>()));
         }
     }
@@ -160,7 +160,7 @@ public final class SwitchEntries {
                                     epoch,
                                     "drill-started",
                                     actor,
-                                    "the server of " + current.primary() + " is killed for a drill: " + reason,
+                                    "killing the server of " + current.primary() + " for a drill: " + reason,
                                     details("member", current.primary())));
         }
     }
@@ -181,7 +181,7 @@ public final class SwitchEntries {
                                     epoch,
                                     "drill-aborted",
                                     "arbiter",
-                                    "the drill is given up: " + cause,
+                                    "the drill is aborted: " + cause,
                                     new TreeMap<>()));
         }
     }
@@ -227,7 +227,7 @@ public final class SwitchEntries {
         public SwitchStarted {
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
             if (switchover && target == null) {
-                throw new IllegalArgumentException("a planned switch names its candidate");
+                throw new IllegalArgumentException("a switchover requires a target");
             }
         }
 
@@ -403,7 +403,7 @@ public final class SwitchEntries {
             if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Promoting)) {
                 return state;
             }
-            String message = current.primary() + " takes writes";
+            String message = current.primary() + " is writable";
             TreeMap<String, String> details = new TreeMap<>(durations);
             WriteOutage outage = current.pendingHooks().outage();
             if (outage != null) {

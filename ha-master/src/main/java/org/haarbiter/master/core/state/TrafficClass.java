@@ -59,11 +59,11 @@ public record TrafficClass(Target target, SortedSet<String> pinnedMembers, Fallb
     /** The reason why this rule is invalid; null if it is valid. */
     public static @Nullable String problem(Target target, SortedSet<String> pinnedMembers, Fallback fallback) {
         if (target == Target.MEMBERS) {
-            return pinnedMembers.isEmpty() ? "a pinned name needs a member at least" : null;
+            return pinnedMembers.isEmpty() ? "a pinned traffic class needs at least one member" : null;
         }
         return pinnedMembers.isEmpty() && fallback == Fallback.NONE
                 ? null
-                : "only a name that is pinned to members can name any, and fall back from them";
+                : "only a pinned traffic class can have members or a fallback";
     }
 
     /** The rule as text for operators. */
@@ -75,7 +75,7 @@ public record TrafficClass(Target target, SortedSet<String> pinnedMembers, Fallb
             case MEMBERS ->
                 "pinned to " + String.join(", ", pinnedMembers)
                         + switch (fallback) {
-                            case NONE -> ", falls back to nobody";
+                            case NONE -> ", no fallback";
                             case REPLICAS -> ", falls back to replicas";
                             case ANY -> ", falls back to replicas, then to the primary";
                         };
