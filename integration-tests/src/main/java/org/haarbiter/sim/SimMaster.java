@@ -618,7 +618,7 @@ final class SimMaster extends SimProcess {
     private void sendResponses() {
         for (HeartbeatResponder.Reply<SimAgent> reply : responder.takeResponses()) {
             SimServer server = reply.path().server;
-            Goal sent = reply.respond().goal();
+            Goal sent = reply.response().goal();
             Goal desired = arbiter.goal(server.group.name, server.name);
             // Whom a replica tries out may be told a tick late.
             if (desired != null
@@ -626,7 +626,7 @@ final class SimMaster extends SimProcess {
                 throw new InvariantChecker.Violation(
                         "2 an answer says what is wanted now", "sent " + sent + ", wanted " + desired);
             }
-            world.sendResponse(this, reply.path(), reply.respond());
+            world.sendResponse(this, reply.path(), reply.response());
         }
     }
 

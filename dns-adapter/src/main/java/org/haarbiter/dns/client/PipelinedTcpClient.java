@@ -69,7 +69,7 @@ final class PipelinedTcpClient {
                 // RFC 7766 6.2.4: a server may close a connection at any time.
                 if (!retry || replyCount == before) {
                     failure = new DnsReply(
-                            DnsReply.Kind.NO_RESPONSE, null, "the connection was closed without an answer");
+                            DnsReply.Kind.NO_RESPONSE, null, "the connection was closed without a response");
                 }
             } catch (ConnectException | NoRouteToHostException e) {
                 failure = new DnsReply(

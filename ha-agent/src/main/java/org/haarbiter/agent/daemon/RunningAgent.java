@@ -130,14 +130,14 @@ final class RunningAgent {
             new RejectionMetrics(() -> connectionLimits).register(registry);
             StatusListener listener = open("metrics", metrics, StatusRoutes.metrics(registry));
             connectionLimits.add(listener.limits());
-            LOG.info("metrics at http://{}:{}/metrics", metrics.host(), listener.listener());
+            LOG.info("metrics at http://{}:{}/metrics", metrics.host(), listener.port());
         }
         HostPort health = settings.health();
         if (health != null) {
             StatusListener listener = open(
                     "health", health, StatusRoutes.health(node.healthChecks(settings.identity(), settings.timing())));
             connectionLimits.add(listener.limits());
-            LOG.info("health for load balancers at http://{}:{}/", health.host(), listener.listener());
+            LOG.info("health for load balancers at http://{}:{}/", health.host(), listener.port());
         }
     }
 

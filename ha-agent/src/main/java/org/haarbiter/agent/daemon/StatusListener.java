@@ -58,7 +58,7 @@ final class StatusListener implements AutoCloseable {
     }
 
     /** The bound port. */
-    int listener() {
+    int port() {
         return listener.port();
     }
 

@@ -30,7 +30,7 @@ public final class ExitHandler implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * Creates a handler that watches nothing until {@link #processWatch} is called.
+     * Creates a handler that watches nothing until {@link #watch} is called.
      *
      * @param address the server's address, for messages
      * @param processPollIntervalMillis how often to poll the process without an event, 1 to 1000 ms
@@ -51,7 +51,7 @@ public final class ExitHandler implements AutoCloseable {
     }
 
     /** Watches this process from now on, and closes the previous one. */
-    public void processWatch(ServerProcess process) {
+    public void watch(ServerProcess process) {
         watched = process;
         processWatch.watch(process);
     }

@@ -57,7 +57,7 @@ class StatusListenerTest {
 
     private HttpResponse<String> request(String method, String path) throws IOException, InterruptedException {
         return client.send(
-                HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + server.listener() + path))
+                HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + server.port() + path))
                         .method(method, HttpRequest.BodyPublishers.noBody())
                         .build(),
                 HttpResponse.BodyHandlers.ofString());
@@ -123,7 +123,7 @@ class StatusListenerTest {
 
     @Test
     void reportsAddressInUse() {
-        InetSocketAddress usedAddress = new InetSocketAddress(InetAddress.getLoopbackAddress(), server.listener());
+        InetSocketAddress usedAddress = new InetSocketAddress(InetAddress.getLoopbackAddress(), server.port());
         assertThatThrownBy(() -> new StatusListener(
                         "health",
                         usedAddress,
@@ -132,6 +132,6 @@ class StatusListenerTest {
                         StatusRoutes.health(new HealthChecks(IDENTITY, () -> null, epoch -> false, now::get, 2_000))))
                 .isInstanceOf(IOException.class)
                 .hasMessageStartingWith(
-                        "health: can't listen on " + usedAddress.getHostString() + ":" + server.listener() + ": ");
+                        "health: can't listen on " + usedAddress.getHostString() + ":" + server.port() + ": ");
     }
 }

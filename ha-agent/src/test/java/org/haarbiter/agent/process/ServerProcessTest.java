@@ -238,7 +238,7 @@ class ServerProcessTest {
             try (ConnectionReset reset = new ConnectionReset(address);
                     ExitHandler watch = new ExitHandler(address, 1, reset)) {
                 Assumptions.assumeTrue(reset.unavailable() == null, "needs SOCK_DESTROY: " + reset.unavailable());
-                watch.processWatch(ServerProcess.of((int) child.pid()));
+                watch.watch(ServerProcess.of((int) child.pid()));
                 try (Socket client = new Socket(address.host(), address.port())) {
                     client.setSoTimeout(30_000);
                     assertThatThrownBy(() -> client.getInputStream().read()).hasMessageContaining("reset");
@@ -266,7 +266,7 @@ class ServerProcessTest {
             Process child = startPython("import socket,time\ns=socket.create_server(('127.66.1.3'," + port
                     + "))\nprint('up',flush=True)\ntime.sleep(600)");
             assertThat(child.inputReader().readLine()).isEqualTo("up");
-            watch.processWatch(ServerProcess.of((int) child.pid()));
+            watch.watch(ServerProcess.of((int) child.pid()));
             child.destroyForcibly().waitFor();
             try (ServerSocket successor = new ServerSocket(port, 50, serverAddress)) {
                 // The reset comes 15 ms after the death; several of them would have been over.

@@ -484,7 +484,7 @@ public final class MessageDecoder {
             case ROLE_DRAINED -> TargetRole.DRAINED;
             case ROLE_REBUILT -> TargetRole.REBUILT;
             case ROLE_KILLED -> TargetRole.KILLED;
-            case UNRECOGNIZED -> throw new WireException("goal.role", number, "0 to 6");
+            case UNRECOGNIZED -> throw new WireException("goal.role", number, "0 to 7");
         };
     }
 

@@ -238,7 +238,7 @@ class MessageCodecTest {
                         .setGoal(GoalMessage.newBuilder().setRoleValue(9))
                         .build()))
                 .isInstanceOf(WireException.class)
-                .hasMessage("goal.role: 9 (must be 0 to 6)");
+                .hasMessage("goal.role: 9 (must be 0 to 7)");
     }
 
     private static MemberReportMessage.Builder asCluster(MemberReportMessage.Builder report) {

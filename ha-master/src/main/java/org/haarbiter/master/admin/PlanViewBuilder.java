@@ -58,7 +58,7 @@ final class PlanViewBuilder {
         List<Long> durations = pastFailoverMillis(arbiter, masterInfo, group.name(), plan.switchover());
         String kind = plan.switchover() ? "switchover" : "failover";
         Long median = durations.isEmpty() ? null : durations.get(durations.size() / 2);
-        Group after = plan.simulate();
+        Group after = plan.groupAfter();
         return new PlanView(
                 group.name(),
                 kind,

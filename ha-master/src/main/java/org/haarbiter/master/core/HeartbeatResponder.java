@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 public final class HeartbeatResponder<P> {
 
     /** A response that is ready to send. Dropping it is harmless: the next one repeats the full goal. */
-    public record Reply<P>(P path, HeartbeatResponse respond) {}
+    public record Reply<P>(P path, HeartbeatResponse response) {}
 
     /** A heartbeat that awaits its response. */
     private record PendingHeartbeat<P>(AgentState<P> agent, long session, long sequence, long arrivedNanos, P path) {}

@@ -133,7 +133,7 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     /** A task and its desired records at the time when a worker picked it up. */
-    private record Attempt(Task runWorker, DesiredRecords desired) {}
+    private record Attempt(Task task, DesiredRecords desired) {}
 
     /** Attempts at one step; none means that nothing is due. */
     private record Batch(Step step, List<Attempt> attempts) {
@@ -467,7 +467,7 @@ public final class DnsPublisher implements AutoCloseable {
             Attempt attempt = batch.attempts().get(i);
             PublishOutcome outcome = outcomes.get(i);
             synchronized (tasks) {
-                attempt.runWorker().newerEpoch = outcome.newerEpoch();
+                attempt.task().newerEpoch = outcome.newerEpoch();
             }
             if (outcome.result() == PublishOutcome.Result.PUBLISHED) {
                 onPublished(attempt);
@@ -483,7 +483,7 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     private void onPublished(Attempt attempt) {
-        Task task = attempt.runWorker();
+        Task task = attempt.task();
         synchronized (tasks) {
             if (tasks.get(task.group) == task) {
                 task.published = task.desired.equals(attempt.desired());
@@ -508,7 +508,7 @@ public final class DnsPublisher implements AutoCloseable {
                     attempt,
                     batch.step(),
                     toStatus(attempt.desired(), results),
-                    !differs || !isResendDue(attempt.runWorker()),
+                    !differs || !isResendDue(attempt.task()),
                     true);
         }
     }
@@ -536,7 +536,7 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     private void finish(Attempt attempt, Step step, PublishStatus status, boolean published, boolean retry) {
-        Task task = attempt.runWorker();
+        Task task = attempt.task();
         boolean changed;
         synchronized (tasks) {
             if (tasks.get(task.group) != task) {

@@ -569,7 +569,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     private void sendResponses() {
-        responder.takeResponses().forEach(reply -> reply.path().send(reply.respond()));
+        responder.takeResponses().forEach(reply -> reply.path().send(reply.response()));
     }
 
     @Override

@@ -72,7 +72,7 @@ class HeartbeatResponderTest {
 
     private List<String> takeResponses() {
         return responder.takeResponses().stream()
-                .map(reply -> reply.path() + " " + reply.respond().sequence())
+                .map(reply -> reply.path() + " " + reply.response().sequence())
                 .toList();
     }
 

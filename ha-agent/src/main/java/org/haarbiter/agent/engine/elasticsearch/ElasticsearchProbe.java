@@ -262,7 +262,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
             joined = false;
             masterlessSinceNanos = 0;
             housekeeper.stopComparison();
-            exitHandler.processWatch(process);
+            exitHandler.watch(process);
         } catch (IOException e) {
             throw ProbeException.rejected(ServerState.UNKNOWN, "cannot identify the node's process: " + e.getMessage());
         }

@@ -190,7 +190,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     private void attachProcess(ServerProcess process) {
         monitor.attach(process);
         probeListener.onNewProcess();
-        local.exitHandler().processWatch(process);
+        local.exitHandler().watch(process);
     }
 
     /** An activated socket queues connections during the server's startup and crash recovery, which must not count as hung. */

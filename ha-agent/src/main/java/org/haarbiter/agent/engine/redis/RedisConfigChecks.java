@@ -98,14 +98,14 @@ final class RedisConfigChecks {
      * The result of the checks.
      *
      * @param blockers the problems that would make a promotion or a fence fail
-     * @param readConfigSnapshot the values that should match across members
+     * @param configSnapshot the values that should match across members
      * @param promoteLast true if any other eligible member is preferable
      * @param failures each check that could not run, as "subject: error"
      */
     record Result(
             List<Problem> problems,
             List<Problem> blockers,
-            ConfigSnapshot readConfigSnapshot,
+            ConfigSnapshot configSnapshot,
             boolean promoteLast,
             List<String> failures) {
         static final Result EMPTY = new Result(List.of(), List.of(), ConfigSnapshot.UNKNOWN, false, List.of());
@@ -115,7 +115,7 @@ final class RedisConfigChecks {
             return new Result(
                     union(problems, earlier.problems),
                     union(blockers, earlier.blockers),
-                    readConfigSnapshot.equals(ConfigSnapshot.UNKNOWN) ? earlier.readConfigSnapshot : readConfigSnapshot,
+                    configSnapshot.equals(ConfigSnapshot.UNKNOWN) ? earlier.configSnapshot : configSnapshot,
                     promoteLast || earlier.promoteLast,
                     failures);
         }

@@ -258,7 +258,7 @@ final class RedisHousekeeper implements AutoCloseable {
 
     /** The configuration that should match the primary's. */
     ConfigSnapshot configSnapshot() {
-        return lastResult.readConfigSnapshot();
+        return lastResult.configSnapshot();
     }
 
     /** The current disk failure; null if there is none. Only a server with an append-only file depends on the disk. */

@@ -282,7 +282,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         rejectedConnections.reset();
         replicationErrors = new ReplicationErrorCounter();
         housekeeper.reset();
-        exitHandler.processWatch(server.process());
+        exitHandler.watch(server.process());
     }
 
     /**

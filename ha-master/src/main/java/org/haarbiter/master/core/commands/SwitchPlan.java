@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param accepted whether the switch would start
  * @param message the response that the operator would get
  * @param candidates all other members, best first
- * @param simulate the group after the switch, with the old primary as a replica if it is healthy; null if the switch
+ * @param groupAfter the group after the switch, with the old primary as a replica if it is healthy; null if the switch
  *     would not start
  */
 public record SwitchPlan(
@@ -39,7 +39,7 @@ public record SwitchPlan(
         boolean accepted,
         String message,
         List<Candidate> candidates,
-        @Nullable Group simulate) {
+        @Nullable Group groupAfter) {
 
     private static final String ACTOR = "plan";
 

@@ -409,13 +409,13 @@ public record ClusterState(
     }
 
     private List<AuditEvent> eventsWith(AuditEvent event) {
-        List<AuditEvent> eventCount = new ArrayList<>(recentEvents.size() + 1);
-        eventCount.addAll(
+        List<AuditEvent> events = new ArrayList<>(recentEvents.size() + 1);
+        events.addAll(
                 recentEvents.size() < MAX_RECENT_EVENTS
                         ? recentEvents
                         : recentEvents.subList(recentEvents.size() - MAX_RECENT_EVENTS + 1, recentEvents.size()));
-        eventCount.add(event);
-        return eventCount;
+        events.add(event);
+        return events;
     }
 
     /** An immutable map with structural sharing, so that the cost of an entry does not grow with the fleet. */

@@ -266,15 +266,15 @@ public record EndpointGroup(
     }
 
     /** True if both groups have the same DNS records. */
-    boolean hasSameDnsAs(EndpointGroup hasOtherEligible) {
-        if (ttlSeconds != hasOtherEligible.ttlSeconds
-                || mode != hasOtherEligible.mode
-                || !loads.equals(hasOtherEligible.loads)
-                || !endpoints.keySet().equals(hasOtherEligible.endpoints.keySet())) {
+    boolean hasSameDnsAs(EndpointGroup other) {
+        if (ttlSeconds != other.ttlSeconds
+                || mode != other.mode
+                || !loads.equals(other.loads)
+                || !endpoints.keySet().equals(other.endpoints.keySet())) {
             return false;
         }
         return endpoints.entrySet().stream().allMatch(entry -> {
-            CheckedEndpoint otherEndpoint = hasOtherEligible.endpoints.get(entry.getKey());
+            CheckedEndpoint otherEndpoint = other.endpoints.get(entry.getKey());
             return otherEndpoint != null
                     && otherEndpoint.withState(entry.getValue().state()).equals(entry.getValue())
                     && otherEndpoint.state().served()
