@@ -1,5 +1,5 @@
 // @ts-check
-// The one dialog of all acts: what would happen, what would be lost, why, and a button that names the act and its object.
+// The dialog shared by all commands: a preview, the possible data loss, the reason, and a button that names the command and its target.
 import {html, nothing} from './lit-html.js';
 import {ACTS} from './acts.js';
 import {answer, askAgain, me, picture, request} from './answers.js';
@@ -18,13 +18,13 @@ const LOSS_MILLIS = 3_000;
  * @property {string} action
  * @property {About} about
  * @property {Record<string, string>} values of the dialog's fields, with reason and typed name
- * @property {number} epoch the group's, as it was when the person last agreed to a plan
+ * @property {number} epoch the group's epoch in the plan that the operator is confirming
  * @property {boolean} moved the group has switched since the dialog was opened
- * @property {number} lossAt when a loss was accepted; 0 while it isn't
- * @property {any} plan the newest plan of a switch
+ * @property {number} lossAt when data loss was accepted; 0 if it was not
+ * @property {any} plan the latest switch plan
  * @property {boolean} sent
  * @property {{message: string, accepted: boolean, epoch?: number} | null} result
- * @property {Element | null} before where the focus was
+ * @property {Element | null} before the previously focused element
  */
 
 /** @type {Open | null} */
@@ -45,7 +45,7 @@ export function close() {
   draw(() => before instanceof HTMLElement && before.focus());
 }
 
-/** Whether somebody is about to act. */
+/** Whether the command dialog is open. */
 export const acting = () => open !== null;
 
 /** @param {string} action @param {() => void} press @param {string} title */
@@ -68,34 +68,34 @@ export function remedyButton({command}, epoch) {
   return nothing;
 }
 
-/** A button for the safe direction: one click. @param {string} action @param {About} about @param {string} reason */
+/** A button that sends a safe command without confirmation. @param {string} action @param {About} about @param {string} reason */
 export const atOnce = (action, about, reason) => guarded(action, () => send(begin(action, {...about, values: {reason}})), ACTS[action].title);
 
-/** The act's object, taken from what is sent and never from the page. @param {Open} one */
+/** The command's target, always taken from the request and never from the page. @param {Open} one */
 const object = ({about, values}) => values.name || about.name || values.raft || about.member || about.group || about.site || '';
 
-/** A word for the shell. @param {any} word */
+/** Quotes a shell argument. @param {any} word */
 const quoted = word => /^[\w.:,@/+-]+$/.test(word) ? word : `'${String(word).replaceAll("'", "'\\''")}'`;
 
-/** The same act for hactl. @param {Open} one */
+/** The equivalent hactl command. @param {Open} one */
 const command = ({action, about, values, lossAt}) => ['hactl', ...ACTS[action].hactl(about, values), lossAt && '--accept-data-loss', '--reason', values.reason || '...']
   .filter(Boolean).map(quoted).join(' ');
 
-/** Whether the name must be typed. Promoting a member is a failover wherever no planned switch could begin. @param {Open} one */
+/** Whether the operator must type the target's name. A promotion is a failover if a switchover is not possible. @param {Open} one */
 const dangerous = ({action, lossAt, plan}) => ACTS[action].typed || lossAt > 0 || (action === 'promote' && !(plan?.accepted && plan.kind === 'switchover'));
 
 /**
- * The member that takes over, as the button names it; empty for the best. Only after a failover's seals is the best known, so its plan binds nobody.
+ * The target member shown on the button; empty for the best candidate. A failover selects it only after sealing, so its plan is not binding.
  * @param {Open} one
  */
 const successor = ({action, values, plan}) => values.to || (action === 'switchover' && !values.at && plan?.to) || '';
 
-/** The request. @param {Open} one @param {string} reason @throws {SyntaxError} for a field that must be JSON */
+/** Builds the request body. @param {Open} one @param {string} reason @throws {SyntaxError} if a JSON field is malformed */
 function act(one, reason) {
   const {action, about, values, epoch, lossAt} = one;
   const kind = ACTS[action];
   const fields = {
-    // Without a typed name it mustn't become a failover, whatever has happened since the plan.
+    // Unless the name was typed, the command must not become a failover, even if the state changed after the plan.
     command: action === 'promote' && !dangerous(one) ? 'switchover' : action,
     reason, actor: me()?.name || 'console', group: about.group, member: about.member ?? successor(one), site: about.site && {name: about.site},
     expectedEpoch: kind.expectedEpoch ? epoch : 0, acceptDataLoss: lossAt > 0, ...kind.more?.(about, values)};
@@ -113,26 +113,26 @@ async function send(one) {
     const result = await response.json();
     one.result = {...result, accepted: response.ok};
   } catch {
-    one.result = {message: 'Sent, and not known to be done: no answer came. Look at the log before you ask again.', accepted: false};
+    one.result = {message: 'The outcome is unknown: no response was received. Check the audit log before you retry.', accepted: false};
   }
   askAgain();
   draw(() => /** @type {HTMLElement | null} */ (document.querySelector('.dialog button'))?.focus());
 }
 
-/** What the masters would answer to the act now; null while a field is empty. @param {Open} one @returns {{message: string, accepted: boolean} | null} */
+/** The result of a dry run of the command; null while a required field is empty. @param {Open} one @returns {{message: string, accepted: boolean} | null} */
 function verdict(one) {
   const kind = ACTS[one.action];
   if (Object.entries(kind.fields ?? {}).some(([name, field]) => !field.optional && !one.values[name])) return null;
   if (kind.unjudged) return {message: '', accepted: true};
   try {
     const asked = answer('/v1/plans', 1_000, {...act(one, '...'), ...kind.plan && {member: one.values.to}});
-    return asked.error ? {message: asked.error, accepted: false} : asked.data ?? {message: 'Asking …', accepted: false};
+    return asked.error ? {message: asked.error, accepted: false} : asked.data ?? {message: 'Checking …', accepted: false};
   } catch (error) {
     return {message: error.message, accepted: false};
   }
 }
 
-/** Keeps the plan of a switch up to date. If the group has switched meanwhile, what was agreed to is void. @param {Open} one */
+/** Refreshes the switch plan. If the group has switched meanwhile, resets the confirmation. @param {Open} one */
 function replan(one) {
   const kind = ACTS[one.action];
   const now = kind.expectedEpoch && picture().data?.groups.find(group => group.name === one.about.group);
@@ -147,12 +147,12 @@ function replan(one) {
   }
 }
 
-/** What accepting a loss would cost. @param {Open} one */
+/** Describes the estimated data loss. @param {Open} one */
 function estimate({plan, about, values}) {
   const candidate = plan?.candidates.find(each => each.member === (about.member || values.to || plan.to));
   return candidate && candidate.missing != null
-    ? `When both were last heard, ${candidate.member} lacked ${candidate.missing} ${candidate.unit} of ${plan.primary}. Later writes may be lost, too.`
-    : "How much would be lost isn't known.";
+    ? `At their last heartbeats, ${candidate.member} lacked ${candidate.missing} ${candidate.unit} of ${plan.primary}. Later writes may be lost, too.`
+    : "The amount of data loss is unknown.";
 }
 
 /** @param {Open} one @param {string} name @param {import('./acts.js').Field} field */
@@ -166,14 +166,14 @@ function input(one, name, field) {
 }
 
 /** @param {Open} one */
-const candidates = one => html`<label>Who takes over <select id="to" @change=${event => {
-  // What was agreed to for one member doesn't hold for another.
+const candidates = one => html`<label>New primary <select id="to" @change=${event => {
+  // A confirmation applies only to the member it was given for.
   Object.assign(one.values, {to: event.target.value, typed: ''});
   one.lossAt = 0;
   draw();
 }}>
-  <option value="">the best</option>
-  ${one.plan?.candidates.map(each => html`<option value=${each.member} .selected=${one.values.to === each.member}>${each.member}${each.site ? `, ${each.site}` : ''}${each.eligible ? '' : " (can't)"}</option>`)}</select></label>`;
+  <option value="">best candidate</option>
+  ${one.plan?.candidates.map(each => html`<option value=${each.member} .selected=${one.values.to === each.member}>${each.member}${each.site ? `, ${each.site}` : ''}${each.eligible ? '' : ' (not eligible)'}</option>`)}</select></label>`;
 
 /** @param {Open} one @param {string} title */
 function asking(one, title) {
@@ -190,20 +190,20 @@ function asking(one, title) {
     ${kind.does ? html`<p>${kind.does}</p>` : nothing}
     ${site ? sitePlan(site, kind.moves ?? '') : nothing}
     <dl class="plan">
-      ${said?.message ? html`<dt>${said.accepted ? 'Would happen' : 'Not now'}</dt><dd class=${said.accepted ? '' : 'state degraded'}>${said.message}</dd>` : nothing}
+      ${said?.message ? html`<dt>${said.accepted ? 'Expected result' : 'Not ready'}</dt><dd class=${said.accepted ? '' : 'state degraded'}>${said.message}</dd>` : nothing}
       ${plan?.accepted && !one.lossAt && (!values.to || plan.to === values.to) ? html`<dt>Would be lost</dt><dd>${plan.loss}</dd>
-        <dt>Without writes</dt><dd>${plan.outage.expectedMillis == null ? plan.outage.description : `about ${span(plan.outage.expectedMillis)}, by earlier switches`}</dd>` : nothing}</dl>
+        <dt>Without writes</dt><dd>${plan.outage.expectedMillis == null ? plan.outage.description : `about ${span(plan.outage.expectedMillis)}, based on earlier switches`}</dd>` : nothing}</dl>
     ${kind.plan ? candidates(one) : nothing}
     ${Object.entries(kind.fields ?? {}).map(([name, field]) => input(one, name, field))}
     ${kind.loss ? html`<label class="loss"><input id="loss" type="checkbox" .checked=${one.lossAt > 0}
       @change=${event => { one.lossAt = event.target.checked ? Date.now() : 0; values.typed = ''; draw(); }}>
-      <span>Go on even if acknowledged writes are lost <span class="todo">${estimate(one)}</span></span></label>` : nothing}
-    ${input(one, 'reason', {label: 'Reason, for the switch log (required)'})}
-    ${typed ? html`<label>Type <b>${object(one)}</b> to go on <input id="typed" .value=${values.typed} autocomplete="off" required
+      <span>Proceed even if acknowledged writes are lost <span class="todo">${estimate(one)}</span></span></label>` : nothing}
+    ${input(one, 'reason', {label: 'Reason, for the audit log (required)'})}
+    ${typed ? html`<label>Type <b>${object(one)}</b> to confirm <input id="typed" .value=${values.typed} autocomplete="off" required
       @input=${event => { values.typed = event.target.value; draw(); }}></label>` : nothing}
     <p class="terminal"><code>${command(one)}</code> ${copyButton('Copy', () => command(one))}</p>
     <p class="acts"><button type="button" @click=${close}>Cancel</button>
-      <button class="go ${typed ? 'danger' : ''}" ?disabled=${!ready}>${one.sent ? 'Sent …' : `${title}${kind.plan ? ` to ${successor(one) || 'the best'}` : ''}${seconds > 0 ? ` (${seconds})` : ''}`}</button></p>`;
+      <button class="go ${typed ? 'danger' : ''}" ?disabled=${!ready}>${one.sent ? 'Sent …' : `${title}${kind.plan ? ` to ${successor(one) || 'the best candidate'}` : ''}${seconds > 0 ? ` (${seconds})` : ''}`}</button></p>`;
 }
 
 /** @param {Open} one @param {NonNullable<Open['result']>} result */
@@ -211,11 +211,11 @@ function answered({action, about, values}, {message, accepted, epoch}) {
   const switches = accepted && epoch && !values.at && ['switchover', 'failover', 'promote', 'drill', 'drill-kill'].includes(action);
   const where = switches ? groupPath(about.group ?? '', 'switches', epoch) : accepted && about.site ? sitePath(about.site) : '';
   return html`<p class="summary ${accepted ? 'done' : 'state down'}" role="status">${accepted ? '' : '✕ '}${message}</p>
-    <p>${where ? html`<a href=${where}>See how it goes</a>` : accepted ? nothing : html`<a href="/console/switches">The log</a>`}</p>
+    <p>${where ? html`<a href=${where}>See how it goes</a>` : accepted ? nothing : html`<a href="/console/switches">Audit log</a>`}</p>
     <p class="acts"><button type="button" @click=${close}>Close</button></p>`;
 }
 
-/** The dialog; nothing where none is open. */
+/** The dialog; nothing if it is closed. */
 export function dialog() {
   const one = open;
   if (!one) return nothing;

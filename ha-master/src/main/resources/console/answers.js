@@ -1,17 +1,17 @@
 // @ts-check
-// A page says what it shows by asking for it while it is drawn: answer() keeps asking the master for that. What the newest drawing didn't ask for
-// is asked no more.
+// Views declare their data by calling answer() during rendering, which starts polling the master. Polling stops for data that the latest render
+// did not request.
 
 const LIMIT_MILLIS = 5_000;
 const HIDDEN_MILLIS = 15_000;
 
 /**
  * @typedef {object} Answer
- * @property {any} data the newest answer; null before the first
- * @property {number} at when it came, by this browser's clock; 0 before the first
- * @property {string | null} error why there is no newer one
- * @property {number} failures in a row
- * @property {number} status of the newest answer; 0 where none came
+ * @property {any} data the latest response body; null before the first
+ * @property {number} at when it was received, by the browser's clock; 0 before the first
+ * @property {string | null} error why the latest request failed
+ * @property {number} failures the number of consecutive failures
+ * @property {number} status the HTTP status of the latest response; 0 before the first
  * @property {ReturnType<typeof setTimeout>} [timer]
  * @property {() => void} [again]
  */
@@ -21,15 +21,15 @@ const kept = new Map();
 /** @type {Set<string>} */
 let shown = new Set();
 let changed = () => {};
-/** The console's version in the first answer and in the newest. */
+/** The console version in the first and in the latest response. */
 const versions = {first: '', newest: ''};
 
-/** @param {() => void} draw is called after each answer */
+/** @param {() => void} draw is called after each response */
 export function whenChanged(draw) {
   changed = draw;
 }
 
-/** Whether the master serves another console than this page has. */
+/** Whether the master serves a different console version than the one loaded. */
 export const outdated = () => versions.first !== versions.newest;
 
 /** @param {string} path @param {object} [body] makes it a POST @param {number} [timeoutMillis] */
@@ -54,16 +54,16 @@ export function answer(path, everyMillis, body) {
   return one;
 }
 
-/** The fleet, which every page shows in its header. */
+/** The fleet status, which every page shows in its header. */
 export const picture = () => answer('/v1/status', 1_000);
 
-/** Who looks, and the console's settings; null before the first answer. */
+/** The caller's identity and the console settings; null before the first response. */
 export const me = () => answer('/v1/me', 10_000).data;
 
-/** An answer on this page that the master no longer renews; undefined if there is none. Call it after the page's own questions. */
+/** Returns displayed data whose refresh keeps failing, or undefined. Call it after the view has requested its data. */
 export const stale = () => [...shown].filter(key => !/^\/v1\/(plans|clusters)/.test(key)).map(key => kept.get(key)).find(one => one?.data && one.error && one.failures > 1);
 
-/** After each drawing. */
+/** Stops polling for data that is no longer displayed. Call it after each render. */
 export function drawn() {
   for (const [key, one] of kept) {
     if (!shown.has(key)) {
@@ -74,7 +74,7 @@ export function drawn() {
   shown = new Set();
 }
 
-/** Asks for everything on the page now. */
+/** Refreshes all displayed data immediately. */
 export function askAgain() {
   for (const one of kept.values()) {
     if (one.again) {
@@ -92,18 +92,18 @@ async function ask(key, path, body, one, everyMillis) {
     let response = await request(path, body);
     let data = await response.json();
     if (data.error === 'no-leader' && !body) {
-      // Without a leader each master still tells what it knows.
+      // Without a leader, each master can still return its local state.
       const own = await request(`${path}${path.includes('?') ? '&' : '?'}local=true`);
       if (own.ok) [response, data] = [own, await own.json()];
     }
     one.status = response.status;
-    // What isn't there any more, or may not be seen any more, isn't shown any more.
+    // Discard data that no longer exists or is no longer accessible.
     if ([401, 403, 404].includes(response.status)) Object.assign(one, {data: null, at: 0});
-    if (!response.ok) throw new Error(data.message ?? `the master answers with status ${response.status}`);
+    if (!response.ok) throw new Error(data.message ?? `the master returned HTTP status ${response.status}`);
     Object.assign(one, {data, at: Date.now(), error: null, failures: 0});
   } catch (error) {
     one.failures++;
-    one.error = error instanceof TypeError || error.name === 'TimeoutError' ? 'no master answers' : error.message;
+    one.error = error instanceof TypeError || error.name === 'TimeoutError' ? 'no master is reachable' : error.message;
   }
   if (kept.get(key) !== one) return;
   one.again = () => ask(key, path, body, one, everyMillis);
@@ -112,11 +112,11 @@ async function ask(key, path, body, one, everyMillis) {
   changed();
 }
 
-// A hidden page asks seldom: what it shows when it is seen again is old.
+// A hidden page polls rarely, so its data is stale when it becomes visible.
 document.addEventListener('visibilitychange', () => {
   if (!document.hidden) askAgain();
 });
 
-// At once, so that the answers come while the browser still loads the views.
+// Start polling immediately, while the browser is still loading the views.
 picture();
 me();

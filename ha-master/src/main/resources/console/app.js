@@ -10,14 +10,14 @@ import {site, sites} from './sites.js';
 const OLD_MILLIS = 3_000;
 const HIDDEN_OLD_MILLIS = 90_000;
 const NEW_LEADER_MILLIS = 60_000;
-/** By then the fleet is painted. */
+/** Delay before the other views are loaded, so that the fleet page renders first. */
 const LOAD_MILLIS = 400;
-/** The views that the fleet's page can do without, by the names of their functions. @type {Record<string, (...names: string[]) => unknown>} */
+/** The lazily loaded views, by function name. @type {Record<string, (...names: string[]) => unknown>} */
 let later = {};
 let loading = false;
 let unloaded = '';
 
-/** Loads all of them at once, so that they are there when no master answers any more. */
+/** Loads all lazy views at once, so that they remain available if the masters become unreachable. */
 function loadViews() {
   if (loading) return;
   loading = true;
@@ -31,7 +31,7 @@ const lazy = name => (...names) => {
   return later[name]?.(...names) ?? (unloaded ? html`<p class="band" role="alert">This view couldn't be loaded: ${unloaded}. <button @click=${() => location.reload()}>Reload</button></p>` : nothing);
 };
 
-/** The views, by their place in the address, each with the key that leads there after a g. */
+/** The views by URL path, each with its keyboard shortcut (pressed after g). */
 const PAGES = {
   '': {name: 'Fleet', key: 'f', show: fleet},
   switches: {name: 'Switches', key: 's', show: lazy('switches')},
@@ -42,61 +42,61 @@ const PAGES = {
   drills: {name: 'Drills', key: 'p', show: lazy('drills')},
   reports: {name: 'Reports', key: 'r', show: lazy('reports')},
 };
-/** The place in the address, below /console/. */
+/** The URL path segments below /console/. */
 const place = () => location.pathname.replace(/^\/console\/?/, '').split('/').filter(Boolean).map(decodeURIComponent);
 
-/** When the page was hidden or shown last: a hidden page asks seldom, and a page that is seen again needs a moment. */
+/** When the page's visibility last changed. A hidden page polls rarely, and needs time to refresh when shown again. */
 let seen = 0;
 
-/** Whether no answer has come for too long. */
+/** Whether the fleet status is stale. */
 export const old = () => picture().at > 0 && Date.now() - Math.max(picture().at, seen) >= (document.hidden ? HIDDEN_OLD_MILLIS : OLD_MILLIS);
 
-/** Puts the first sentence of an old page in its time. */
+/** Prefixes a stale page's heading with the time of its data. */
 export const dated = () => old() ? html`At ${moment(picture().data.timestampMillis)}: ` : nothing;
 
-/** Whether the page shows too little to act on. */
+/** Whether commands must be disabled, because the data is stale or there is no leader. */
 export const unreliable = () => old() || !picture().data?.leader;
 
-/** Who leads, as this page has seen it, and since when; 0 if it was so when the page was opened. */
+/** The last observed leader, and when it changed; 0 if it has not changed since the page was opened. */
 const lead = {leader: /** @type {string | null} */ (null), sinceMillis: 0};
 
-/** Whether the page was opened at the start page, and hasn't shown anything yet. */
+/** Whether the console was opened at the start page and has not shown any data yet. */
 let arriving = !place().length && !location.search && performance.getEntriesByType('navigation')[0]?.type === 'navigate';
 
 function view() {
   const [page = '', name, part, epoch] = place();
   if (page === 'groups' && name) return part === 'switches' && epoch ? lazy('oneSwitch')(name, epoch) : lazy('group')(name);
   if (page === 'sites' && name) return site(name);
-  return Object.hasOwn(PAGES, page) ? PAGES[page].show() : html`<h1>There is no page '${page}'</h1>`;
+  return Object.hasOwn(PAGES, page) ? PAGES[page].show() : html`<h1>Page '${page}' not found</h1>`;
 }
 
 /** @param {any} status */
 function noAnswer(status) {
   const others = status.masters.filter(master => master.admin && master.admin !== location.host);
   const down = status.groups.filter(one => one.state === 'down').length;
-  return html`<p class="band" role="alert">${location.host} hasn't answered for ${Math.round((Date.now() - picture().at) / 1_000)} s. What you see is from ${moment(status.timestampMillis)} UTC.
-    ${down ? `${count(down, 'group')} took no writes then. Other databases` : 'Databases'} write on without masters while their agents permit it.
-    ${others.length ? 'Ask another master: ' : nothing}${others.map(master => html`<a href="${location.protocol}//${master.admin}${location.pathname}${location.search}">${master.name}</a> `)}</p>`;
+  return html`<p class="band" role="alert">${location.host} hasn't answered for ${Math.round((Date.now() - picture().at) / 1_000)} s. The data shown is from ${moment(status.timestampMillis)} UTC.
+    ${down ? `${count(down, 'group')} had no writable primary at that time. Other databases` : 'Databases'} remain writable without masters while their agents renew the lease.
+    ${others.length ? 'Try another master: ' : nothing}${others.map(master => html`<a href="${location.protocol}//${master.admin}${location.pathname}${location.search}">${master.name}</a> `)}</p>`;
 }
 
 /** @param {any} status */
 function noLeader(status) {
   const lost = status.masters.filter(master => master.state === 'unreachable').map(master => master.name);
-  return html`<p class="band" role="alert">No leader${lead.sinceMillis ? ` for ${span(status.timestampMillis - lead.sinceMillis)}` : ''}, so no switch can happen.
-    ${2 * lost.length < status.masters.length ? 'A new one is being elected.' : `There is no quorum: bring back ${lost.join(' or ')}. Each primary writes until its lease ends, and longer while the agents of its replicas permit it.`}
-    This is what ${status.respondingMaster} knows by itself.</p>`;
+  return html`<p class="band" role="alert">No leader${lead.sinceMillis ? ` for ${span(status.timestampMillis - lead.sinceMillis)}` : ''}, so failover and switchover are unavailable.
+    ${2 * lost.length < status.masters.length ? 'An election is in progress.' : `There is no quorum: bring back ${lost.join(' or ')}. Each primary remains writable until its lease expires, or longer while its replicas' agents renew it.`}
+    This is the local state of ${status.respondingMaster}.</p>`;
 }
 
-/** What a reader must know before anything else on the page. @param {any} status */
+/** The status banner at the top of the page. @param {any} status */
 function band(status) {
   if (!status) return nothing;
-  // A follower believes in a leader that has just died until its election timer runs out. That it answers by itself tells more.
+  // A follower reports a dead leader until its election timeout. A response from a follower shows that the leader is unreachable.
   if (status.respondingMaster !== status.leader) status.leader = '';
   if (lead.leader !== status.leader) Object.assign(lead, {sinceMillis: lead.leader === null ? 0 : status.timestampMillis, leader: status.leader});
   if (old()) return noAnswer(status);
   if (!status.leader) return noLeader(status);
   return html`${status.timestampMillis - lead.sinceMillis < NEW_LEADER_MILLIS ? html`<p class="band news" role="status">${status.leader} leads since ${moment(lead.sinceMillis)} UTC.</p>` : nothing}
-    ${outdated() ? html`<p class="band news" role="status">This master serves another version of the console. <button @click=${() => location.reload()}>Reload</button></p>` : nothing}`;
+    ${outdated() ? html`<p class="band news" role="status">This master serves a different version of the console. <button @click=${() => location.reload()}>Reload</button></p>` : nothing}`;
 }
 
 let refused = '';
@@ -107,7 +107,7 @@ async function session(token) {
     const response = await request('/v1/session', {token});
     refused = response.ok ? '' : (await response.json()).message;
   } catch {
-    refused = 'No master answers.';
+    refused = 'No master is reachable.';
   }
   askAgain();
   draw();
@@ -122,7 +122,7 @@ function logIn(event) {
 }
 
 const login = () => html`<form class="login" @submit=${logIn}><h1>Log in</h1>
-  <p>Paste your token. If you have imported a certificate, the browser offers it by itself.</p>
+  <p>Paste your token. The browser presents an imported client certificate automatically.</p>
   <label>Token <input name="token" type="password" autocomplete="off" required></label> <button>Log in</button>
   <p role="alert">${refused || (picture().status === 403 ? picture().error : '')}</p></form>`;
 
@@ -146,9 +146,9 @@ function page() {
         <nav aria-label="Views">${Object.entries(PAGES).map(([path, {name}]) => html`<a href="/console/${path}" aria-current=${path === at || (!path && at === 'groups') ? 'page' : nothing}>${name}</a>`)}</nav>
         <form role="search" @submit=${find}><input id="find" type="search" aria-label="Find a group" placeholder="Find a group  /" autocomplete="off"></form>
         <ul class="masters" aria-label="Masters">${status?.masters.map(master => html`<li class=${master.state} title="${master.state} ${master.detail}">${masterMark(master)}${master.name}</li>`)}</ul>
-        <span class="age">${old() ? `${Math.round((Date.now() - answeredAt) / 1_000)} s old` : answeredAt ? 'live' : 'asking'}</span></div>
+        <span class="age">${old() ? `${Math.round((Date.now() - answeredAt) / 1_000)} s old` : answeredAt ? 'live' : 'loading'}</span></div>
       ${notice}
-      ${behind ? html`<p class="band" role="alert">A part of this page is ${span(Date.now() - behind.at)} old: ${behind.error}</p>` : nothing}
+      ${behind ? html`<p class="band" role="alert">Part of this page is ${span(Date.now() - behind.at)} old: ${behind.error}</p>` : nothing}
     </header>
     <main tabindex="-1" ?inert=${acting()} class=${old() ? 'old' : ''}>${shown}</main>
     ${status ? html`<footer ?inert=${acting()}>
@@ -171,7 +171,7 @@ function find(event) {
   box.blur();
 }
 
-/** Changes a part of the page's state, which stands in its address. @param {string} name @param {string} value */
+/** Sets a query parameter, which holds page state. @param {string} name @param {string} value */
 export function give(name, value) {
   const query = new URLSearchParams(location.search);
   value ? query.set(name, value) : query.delete(name);
@@ -179,13 +179,13 @@ export function give(name, value) {
   draw();
 }
 
-/** A box that filters a list. @param {string} hint @param {number} found @param {number} all */
+/** An input field that filters a list. @param {string} hint @param {number} found @param {number} all */
 export const filter = (hint, found, all) => html`<p class="filter"><input type="search" aria-label="Filter" placeholder=${hint} .value=${given('find')}
   @input=${event => give('find', event.target.value)}> <span role="status">${found} of ${all}</span></p>`;
 
 let keys = false;
 
-const help = () => html`<aside class="keys" aria-label="Keys"><h2>Keys</h2><dl><dt>/</dt><dd>find a group</dd><dt>j k</dt><dd>next, previous in a list</dd><dt>Enter</dt><dd>open</dd>
+const help = () => html`<aside class="keys" aria-label="Keyboard shortcuts"><h2>Keyboard shortcuts</h2><dl><dt>/</dt><dd>find a group</dd><dt>j k</dt><dd>next, previous in a list</dd><dt>Enter</dt><dd>open</dd>
   ${Object.values(PAGES).map(({name, key}) => html`<dt>g ${key}</dt><dd>${name}</dd>`)}<dt>Esc</dt><dd>close</dd></dl></aside>`;
 
 let due = false;
@@ -193,7 +193,7 @@ let due = false;
 /** @type {(() => void)[]} */
 let after = [];
 
-/** Draws the page soon; many calls at once are one drawing. @param {() => void} [then] */
+/** Schedules a render. Multiple calls are coalesced into one. @param {() => void} [then] */
 export function draw(then) {
   if (then) after.push(then);
   if (due) return;
@@ -213,7 +213,7 @@ export function draw(then) {
     after = [];
     all.forEach(each => each());
   };
-  // Nothing is painted while the page is hidden, but its title may be seen.
+  // Animation frames do not fire in a hidden tab, but its title is still visible.
   document.hidden ? setTimeout(now) : requestAnimationFrame(now);
 }
 
@@ -225,7 +225,7 @@ function go(path) {
   scrollTo(0, 0);
 }
 
-/** Moves the focus to the first link of the next row, or of the one before. @param {1 | -1} step */
+/** Moves the focus to the first link of the next or previous row. @param {1 | -1} step */
 function walk(step) {
   const links = [...document.querySelectorAll('main :is(.list > li, tr, .row)')].map(row => row.querySelector('a')).filter(link => link !== null);
   const at = links.findIndex(link => link === document.activeElement);

@@ -10,23 +10,23 @@ const ROW = 32;
 const ROWS_IN_SIGHT = 16;
 const ROWS_AROUND = 6;
 const MOST_CELLS = 2_500;
-/** With more cells the table begins below the first screen, and is drawn a frame after them. */
+/** With more cells, the table starts below the fold and is rendered one frame later. */
 const SCREEN_OF_CELLS = 500;
 const MOST_NEEDY = 5;
-/** So many groups with one cause are one line. */
+/** The minimum number of groups with a common cause that are merged into one line. */
 const MANY = 3;
-const HEADS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Well', 'Lag', 'DNS', 'Last proved'];
+const HEADS = ['Group', 'State', 'Engine', 'Primary', 'Site', 'Address', 'Epoch', 'Healthy', 'Lag', 'DNS', 'Last switch'];
 
-/** The worst first, and of these the most important. @param {any} a @param {any} b */
+/** Orders by state, worst first, then by priority. @param {any} a @param {any} b */
 const byUrgency = (a, b) => rank(a.state) - rank(b.state) || a.policy.priority - b.policy.priority;
 
-/** The other clusters of the fleet, each with its answer. */
+/** The fleet's other arbiter clusters, each with its polled status. */
 const others = () => (me()?.clusters ?? []).map(name => ({name, asked: answer(`/v1/clusters/${encodeURIComponent(name)}`, 2_000)}));
 
-/** Where a cluster's own console is. @param {any} status */
+/** The origin of an arbiter cluster's console. @param {any} status */
 const consoleOf = status => `${location.protocol}//${status.masters.find(master => master.name === status.respondingMaster)?.admin}`;
 
-/** The groups of another cluster; none while it doesn't answer, since an old picture would pass for the present. */
+/** The groups of another arbiter cluster; none while it is unreachable, so that stale data is not shown as current. */
 const groupsOf = ({name, asked}) => asked.data && asked.failures < 2 ? asked.data.groups.map(group => ({...group, cluster: name, home: consoleOf(asked.data)})) : [];
 
 /** @param {any} group */
@@ -34,14 +34,14 @@ const pathOf = group => `${group.home ?? ''}${groupPath(group.name)}`;
 
 /** @param {any} status @param {any[]} elsewhere */
 const clusters = (status, elsewhere) => elsewhere.length ? html`<section><h2>Clusters</h2><ul class="list clusters">
-  <li><b>${status.cluster}</b> <span>${count(status.groups.length, 'group')}; the other views, the switches below and all acts are this cluster's</span></li>
+  <li><b>${status.cluster}</b> <span>${count(status.groups.length, 'group')}; the other views, the switches below and all commands apply to this cluster</span></li>
   ${elsewhere.map(({name, asked}) => asked.data && asked.failures < 2
     ? html`<li><a href="${consoleOf(asked.data)}/console/">${name}</a> <span>${count(asked.data.groups.length, 'group')}, leader ${asked.data.leader}</span></li>`
-    : html`<li><b>${name}</b> <span class=${asked.error ? 'state down' : 'soft'}>${asked.error ? 'isn\'t shown' : 'is being asked'}</span></li>`)}</ul></section>` : nothing;
+    : html`<li><b>${name}</b> <span class=${asked.error ? 'state down' : 'soft'}>${asked.error ? 'unavailable' : 'loading'}</span></li>`)}</ul></section>` : nothing;
 
-/** The problems of the other clusters, and that one can't be seen. @param {any[]} elsewhere */
+/** The problems of the other arbiter clusters, including their unavailability. @param {any[]} elsewhere */
 const problemsOf = elsewhere => elsewhere.flatMap(({name, asked}) => asked.failures >= 2
-  ? [{code: 'ARBITER_CLUSTER_UNAVAILABLE', severity: 'critical', subject: name, message: `Its groups are missing here: ${asked.error}.`}]
+  ? [{code: 'ARBITER_CLUSTER_UNAVAILABLE', severity: 'critical', subject: name, message: `Its groups are not shown: ${asked.error}.`}]
   : asked.data?.problems.map(each => within(name, each)) ?? []);
 
 /** Prefixes a problem's subject with its group or cluster. @param {string} owner @param {any} one */
@@ -51,7 +51,7 @@ const within = (owner, one) => ({...one, subject: !one.subject || one.subject ==
 const matches = (group, text) => text === group.state
   || `${group.name} ${group.engine} ${group.site} ${group.primary} ${group.primaryAddress} ${group.policy.durability} ${group.cluster ?? ''}`.toLowerCase().includes(text.toLowerCase());
 
-/** Whether it is bad, in one sentence. An old picture speaks of the past. @param {any} status */
+/** Summarizes the fleet in one sentence, in the past tense if the data is stale. @param {any} status */
 function headline({groups, timestampMillis}) {
   const having = state => groups.filter(group => group.state === state).length;
   const [down, switching, adopted] = [having('down'), having('switching'), groups.length - having('not-adopted')];
@@ -76,7 +76,7 @@ const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).m
     : nothing;
 })}</ul>`;
 
-/** The groups that need a person, those with one cause together: a silent site, or the same worst problem code. @param {any[]} groups */
+/** The groups that need an operator, merged by cause: an unreachable site, or the code of the worst problem. @param {any[]} groups */
 function causes(groups) {
   const cause = group => group.health.unreachableSites.length ? `site ${group.health.unreachableSites[0]}` : group.problems[0]?.code;
   const needy = groups.filter(group => ['down', 'degraded', 'not-adopted'].includes(group.state)).sort(byUrgency);
@@ -92,7 +92,7 @@ function needy(alike) {
   const more = first.problems.length > 1 ? html` <a class="soft" href=${pathOf(first)}>and ${first.problems.length - 1} more</a>` : nothing;
   const [site] = first.health.unreachableSites;
   if (alike.length === 1) return html`<li><a href=${pathOf(first)}>${mark} ${first.name}${first.policy.paused ? ' ‖' : ''}</a> ${worst ? problem({...worst, subject: worst.subject === first.name ? '' : worst.subject}) : stateOf(first.state).one}${more}</li>`;
-  return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: nothing is heard of site ${site}` : ''}</a>
+  return html`<li><a href=${site ? sitePath(site) : `/console/?find=${first.state}`}>${mark} ${alike.length} groups ${stateOf(first.state).many}${site ? `: site ${site} is unreachable` : ''}</a>
     ${worst ? problem(within(first.name, worst)) : nothing}</li>`;
 }
 
@@ -104,13 +104,13 @@ const lastSwitch = one => html`<li>
   <span class="number ${one.outcome === 'in-progress' ? 'state switching' : ''}">${one.outcome === 'in-progress' ? `➜ ${span(Math.max(0, picture().data.timestampMillis - (one.outage?.startedAtMillis ?? one.startedAtMillis)))}` : withoutWrites(one)}</span>
   <span class="cause">${one.origin.cause}</span></li>`;
 
-/** Gives a cell its address and title when it is pointed at. A browser takes longer for a thousand links than for the rest of the page. @param {any[]} here */
+/** Sets a cell's link and tooltip on hover. Creating a thousand links up front is slower than rendering the rest of the page. @param {any[]} here */
 const point = here => event => {
   const group = here[[...event.currentTarget.children].indexOf(event.target)];
   if (group) Object.assign(event.target, {href: pathOf(group), title: group.name, tabIndex: -1});
 };
 
-/** One cell a group; the sites stand apart. Keyboards and screen readers have the table. @param {any[]} groups */
+/** One cell per group, grouped by site. Keyboard and screen reader users have the table instead. @param {any[]} groups */
 const map = groups => [...Map.groupBy(groups, group => group.site)].sort(([a], [b]) => a < b ? -1 : 1).map(([site, here]) => html`<section class="site">
   <h3>${site ? html`<a href=${sitePath(site)}>${site}</a>` : 'not adopted'} ${here.length}</h3>
   <div class="map" aria-hidden="true" @pointermove=${point(here)} @pointerdown=${point(here)}>${here.map(group => group.state === 'ok' ? WELL : html`<a class=${group.state}>${stateOf(group.state).mark}</a>`)}</div></section>`);
@@ -119,11 +119,11 @@ const WELL = html`<a></a>`;
 /** @param {any} group @param {number} index @param {number} nowMillis */
 const row = (group, index, nowMillis) => html`<div class="row" role="row" aria-rowindex=${index + 2}>
   <span role="cell"><a href=${pathOf(group)}>${group.name}</a>${group.cluster ? html` <span class="soft">${group.cluster}</span>` : nothing}</span>
-  <span role="cell" class="state ${group.state}">${stateOf(group.state).mark} ${group.state === 'ok' ? 'well' : group.state}</span>
+  <span role="cell" class="state ${group.state}">${stateOf(group.state).mark} ${group.state === 'ok' ? 'healthy' : group.state}</span>
   ${[group.engine, group.primary, group.site, group.primaryAddress, group.epoch, `${group.health.healthyMembers}/${group.health.members}`, span(group.health.maxLagMillis), group.dns,
     group.lastSuccessfulSwitch ? ago(group.lastSuccessfulSwitch.timestampMillis, nowMillis) : 'never'].map(cell => html`<span role="cell">${cell}</span>`)}</div>`;
 
-/** Only the rows in sight are in the page, however many groups there are. @param {any[]} groups @param {number} nowMillis */
+/** A virtualized table: only the visible rows are in the DOM. @param {any[]} groups @param {number} nowMillis */
 function rows(groups, nowMillis) {
   const top = Math.max(0, Math.min(Math.floor(scrolled / ROW), groups.length - ROWS_IN_SIGHT));
   const first = Math.max(0, top - ROWS_AROUND);
@@ -138,7 +138,7 @@ function rows(groups, nowMillis) {
 }
 let scrolled = 0;
 
-const firstAgent = html`<p class="summary">An agent beside each database server makes its group known. On each host:</p>
+const firstAgent = html`<p class="summary">Run an agent next to each database server to register its group. On each host:</p>
 <pre>cp /etc/ha-arbiter/samples/ha-agent.yaml /etc/ha-arbiter/agent-NAME.yaml   # and fill it in
 ha-agent check --config /etc/ha-arbiter/agent-NAME.yaml
 systemctl enable --now ha-agent@NAME</pre>`;
@@ -153,7 +153,7 @@ export function fleet() {
   if (!document.querySelector('.window')) scrolled = 0;
   const text = given('find');
   const switches = log.data?.switches.filter(one => one.from) ?? [];
-  // The log is asked for less often than the picture.
+  // The audit log is polled less often than the fleet status.
   const begun = status.groups.filter(group => group.state === 'switching' && !switches.some(one => one.group === group.name && one.epoch === group.epoch)).slice(0, MOST_NEEDY);
   const unwell = causes(groups);
   const found = groups.filter(group => matches(group, text)).sort(byUrgency);
@@ -166,16 +166,16 @@ export function fleet() {
     ${problems([...status.problems, ...problemsOf(elsewhere)].sort(worstFirst))}
     ${clusters(status, elsewhere)}
     <div class="two">
-      <section><h2>Needs a person</h2><ul class="list needy">
+      <section><h2>Needs attention</h2><ul class="list needy">
         ${unwell.slice(0, MOST_NEEDY).map(needy)}
         ${unwell.length ? nothing : html`<li class="soft">Nothing.</li>`}
-        ${unwell.length > MOST_NEEDY ? html`<li class="soft">${unwell.slice(MOST_NEEDY).flat().length} more stand first in the table below.</li>` : nothing}</ul></section>
-      <section><h2>Latest switches, and their time without writes</h2><ul class="list switches">
+        ${unwell.length > MOST_NEEDY ? html`<li class="soft">${unwell.slice(MOST_NEEDY).flat().length} more are listed first in the table below.</li>` : nothing}</ul></section>
+      <section><h2>Recent switches and their time without writes</h2><ul class="list switches">
         ${begun.map(group => html`<li><span class="state switching">➜</span><a href=${pathOf(group)}>${group.name}</a><span>is switching</span></li>`)}
         ${switches.slice(0, MOST_NEEDY - begun.length).map(lastSwitch)}
         ${log.data && !switches.length && !begun.length ? html`<li class="soft">None yet.</li>` : nothing}</ul></section>
     </div>
-    ${mapped ? html`<h2>Every group, by the site of its primary</h2>${map(groups)}` : nothing}
+    ${mapped ? html`<h2>All groups by primary site</h2>${map(groups)}` : nothing}
     ${filter('Filter by name, state, engine, site, address', found.length, groups.length)}
     ${tableLater ? nothing : rows(found, status.timestampMillis)}`;
 }

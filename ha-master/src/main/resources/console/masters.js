@@ -5,7 +5,7 @@ import {answer} from './answers.js';
 import {dated} from './app.js';
 import {iso, masterMark, moment, problems, table, waiting} from './words.js';
 
-/** @param {any} master @param {any} view as the leader sees all */
+/** @param {any} master @param {any} view the responding master's view of the arbiter cluster */
 function row(master, view) {
   const own = master.name === view.respondingMaster ? view : master.state === 'unreachable' || !master.admin ? null : answer(`/v1/masters/${encodeURIComponent(master.name)}`, 2_000).data;
   const about = {name: master.name, values: {raft: master.raft}};
@@ -14,7 +14,7 @@ function row(master, view) {
     html`${master.state === 'follower' ? button('transfer-leader', about) : ''}${button('remove-master', about)}`];
 }
 
-/** The masters, as the one that answers sees them. */
+/** The masters, as seen by the responding master. */
 export function masters() {
   const asked = answer('/v1/masters', 1_000);
   const view = asked.data;
@@ -22,9 +22,9 @@ export function masters() {
   const lost = view.masters.filter(master => master.state === 'unreachable').length;
   const spare = Math.floor((view.masters.length - 1) / 2) - lost;
   const leads = view.leader === view.respondingMaster;
-  return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${dated()}${leads ? html`${view.leader} leads <small>${view.timestamps.leaderSinceMillis ? html`since ${moment(view.timestamps.leaderSinceMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No master leads, so no switch can happen'}</h1>
+  return html`<div class="title"><h1 class=${leads ? '' : 'down'}>${dated()}${leads ? html`${view.leader} leads <small>${view.timestamps.leaderSinceMillis ? html`since ${moment(view.timestamps.leaderSinceMillis, 'day')} UTC, ` : ''}term ${view.term}</small>` : 'No leader, so failover and switchover are unavailable'}</h1>
       <p class="acts">${button('add-master', {})}</p></div>
-    <p class="summary">${spare < 0 ? 'Too few masters reach each other.' : spare ? `${spare} more may be lost before switches stop.` : 'If one more is lost, no switch can happen.'}</p>
+    <p class="summary">${spare < 0 ? 'There is no quorum.' : spare ? `${spare} more may be lost without losing quorum.` : 'Losing one more master would lose quorum.'}</p>
     ${problems(view.problems)}
-    ${table('Masters', ['Master', 'State', '#Log applied', 'Certificate ends', 'For masters', 'For agents', 'For people', 'Acts'], view.masters.map(master => row(master, view)))}`;
+    ${table('Masters', ['Master', 'State', '#Applied index', 'Certificate expires', 'Raft address', 'Agent address', 'Admin address', 'Actions'], view.masters.map(master => row(master, view)))}`;
 }

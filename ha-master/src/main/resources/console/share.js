@@ -1,13 +1,13 @@
 // @ts-check
-// How a page is told to others: as a link, as text, as a file; and its links to other tools.
+// Sharing a page as a link, text or file, and links to external tools.
 import {html, nothing} from './lit-html.js';
 import {me} from './answers.js';
 import {draw} from './app.js';
 
-/** This page's address for the chat: under the console's own name, if it has one. */
+/** The shareable URL of this page, using console.address if it is set. */
 export const address = () => (me()?.address || location.origin) + location.pathname + location.search;
 
-/** The button that has just copied, and the text that the browser wouldn't take. */
+/** The button that last copied, and the text that could not be written to the clipboard. */
 const copied = {title: '', refused: ''};
 
 /** @param {string} title @param {() => string} text */
@@ -18,7 +18,7 @@ async function copy(title, text) {
     copied.title = title;
     setTimeout(() => { copied.title = ''; }, 1_500);
   } catch {
-    // There is a clipboard for HTTPS and localhost only.
+    // The clipboard API is available only over HTTPS and on localhost.
     copied.refused = whole;
   }
   draw(() => /** @type {HTMLTextAreaElement | null} */ (document.querySelector('.by-hand textarea'))?.select());
@@ -32,7 +32,7 @@ export function closeCopy() {
   draw();
 }
 
-/** The text, selected, where the browser has no clipboard for this page. */
+/** Shows the text for manual copying if the clipboard is unavailable. */
 export const copyByHand = () => copied.refused ? html`<aside class="by-hand" aria-label="Text to copy">
   <label>Press Ctrl-C to copy this <textarea readonly rows="6" .value=${copied.refused}></textarea></label>
   <button @click=${closeCopy}>Close</button></aside>` : nothing;
@@ -44,14 +44,14 @@ export const saveButton = (title, file, text) => html`<button @click=${() => {
   URL.revokeObjectURL(href);
 }}>${title}</button>`;
 
-/** @param {(string | number)[][]} rows the first has the heads */
+/** @param {(string | number)[][]} rows the first row is the header */
 export function csv(rows) {
-  // A spreadsheet takes a text that begins like a formula for one.
+  // Prevents CSV injection: spreadsheets evaluate text that starts like a formula.
   const cell = value => typeof value === 'string' ? `"${value.replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"` : value;
   return `${rows.map(row => row.map(cell).join(',')).join('\n')}\n`;
 }
 
-/** The page's words, without its buttons. */
+/** The page's text, without its buttons. */
 export function pageText() {
   document.body.classList.add('as-text');
   const text = document.querySelector('main')?.innerText ?? '';
@@ -59,7 +59,7 @@ export function pageText() {
   return `${text.trim()}\n\n${address()}`;
 }
 
-/** The links of the masters' settings that are about this member, group or site, or with none of them about the fleet. @param {Record<string, string>} about */
+/** The configured links for this member, group or site, or for the fleet if none is given. @param {Record<string, string>} about */
 export function links(about) {
   const most = names => ['member', 'group', 'site'].find(name => names.includes(name));
   return Object.entries(me()?.links ?? {}).map(([title, link]) => {

@@ -1,5 +1,5 @@
 // @ts-check
-// One switch: the same page while it runs and years later.
+// The page of one switch, in progress or finished.
 import {html, nothing, svg} from './lit-html.js';
 import {button} from './act.js';
 import {answer, picture} from './answers.js';
@@ -7,14 +7,14 @@ import {groupNames} from './names.js';
 import {address, copyButton, links} from './share.js';
 import {PHASES, course, groupLink, iso, moment, narrow, outageText, span, table, waiting, withoutWrites} from './words.js';
 
-/** The timeline's width, where its bars begin, and the room for the last one's length. A phone has no column of beginnings. */
+/** The timeline's width, the left offset of its bars, and the space for the last duration label. A phone omits the start times. */
 const DESK = {wide: 920, left: 230, right: 70};
 const PHONE = {wide: 350, left: 140, right: 56};
 const ROW = 26;
-/** A phase that took more of the time than this is folded, so that the short ones beside it can be seen. */
+/** A phase with a larger share of the total time is compressed, so that short phases remain visible. */
 const LONGEST_SHARE = 0.75;
 
-/** The phases as the leader measured them, or else the times between the log's entries. @param {any} one @param {any} now the group, while the switch runs */
+/** The phases as the leader measured them, or else the intervals between log entries. @param {any} one @param {any} now the group, while the switch runs */
 function bars(one, now) {
   const since = ms => Math.max(0, ms - one.events[0].timestampMillis);
   const steps = one.events.filter(event => event.kind !== 'note');
@@ -38,7 +38,7 @@ function timeline(all) {
   const length = bar => bar.toMillis - bar.fromMillis;
   const end = Math.max(1, ...all.map(bar => bar.toMillis));
   const long = all.find(bar => length(bar) > LONGEST_SHARE * end && length(bar) < end);
-  // The folded phase gets as much room as all others together.
+  // The compressed phase is as wide as all others together.
   const saved = long ? 2 * length(long) - end : 0;
   const x = ms => left + (ms - (long ? saved * Math.min(1, Math.max(0, ms - long.fromMillis) / length(long)) : 0)) * (wide - left - right) / (end - saved);
   return html`<h2>Timeline</h2><div class="wide" tabindex="0" role="region" aria-label="Timeline"><svg class="timeline" viewBox="0 0 ${wide} ${all.length * ROW + 4}" width=${wide} role="img"
@@ -57,14 +57,14 @@ const ending = one => `${one.kind}${one.origin.drill ? ' (drill)' : ''}, ${one.o
 const outage = ({outage, outcome}) => !outage ? '' : outage.totalMillis != null ? `${outageText(outage)}. `
   : `No writes since ${iso(outage.startedAtMillis).slice(11, 19)} UTC${outage.lowerBound ? ' or earlier' : ''}${outcome === 'superseded' ? '; a later switch continues this outage' : ''}. `;
 
-/** What can be read out on a call. @param {any} one */
+/** A plain-text summary of the switch. @param {any} one */
 const sentence = one => `${outage(one)}${course(one)}${one.outcome === 'completed' ? '' : ` (${one.outcome})`}, because: ${one.origin.cause}.`
   + (one.safety.dataLossAccepted ? ' An operator accepted that acknowledged writes may be lost.' : '') + (one.safety.proof ? ` Acknowledged writes: ${one.safety.proof}.` : '');
 
-/** What people and servers have said is text in a ticket, whatever is in it. @param {string} text */
+/** Escapes Markdown in text from operators and servers. @param {string} text */
 const plain = text => text.replace(/\s+/g, ' ').replace(/[\\`*_[\]<>!|@#]/g, '\\$&');
 
-/** For a ticket. @param {any} one */
+/** The switch as Markdown, for a ticket. @param {any} one */
 const markdown = one => [
   `**${plain(one.group)}, switch ${one.epoch}** (${ending(one)})`, '', plain(sentence(one)), '',
   `- When: ${iso(one.startedAtMillis)}`, `- Decided by: ${plain(one.origin.actor)}`, `- DNS: ${one.dns}`,
@@ -81,11 +81,11 @@ export function oneSwitch(group, epoch) {
   const asked = answer(`/v1/log?group=${encodeURIComponent(group)}&epoch=${encodeURIComponent(epoch)}`, 2_000);
   const line = picture().data?.groups.find(each => each.name === group);
   const path = `/v1/groups/${encodeURIComponent(group)}`;
-  // Only of its newest switch does a group still know more than the log.
+  // The group's live state adds detail only for its latest switch.
   const now = line?.epoch === Number(epoch) ? answer(path, 1_000).data : null;
   if (!asked.data) return waiting(asked, 'the switch');
   const one = asked.data.switches[0];
-  if (!one) return html`<h1>The log has no switch ${epoch} of ${groupLink(group)}</h1><p class="soft">A switch that is being prepared appears here once it begins.</p>`;
+  if (!one) return html`<h1>The audit log has no switch ${epoch} of ${groupLink(group)}</h1><p class="soft">A switch that is being prepared appears here once it begins.</p>`;
   const running = one.outcome === 'in-progress' && now?.phase !== 'steady' ? now : null;
   const why = now && answer(`${path}/why`, 3_000).data;
   const about = {group, epoch: one.epoch};
@@ -100,8 +100,8 @@ export function oneSwitch(group, epoch) {
     ${timeline(bars(one, running))}
     ${one.timeline?.some(phase => phase.name === 'prepared') ? html`<p class="soft">Clients still wrote while the candidate caught up. That time is not part of the write pause.</p>` : nothing}
     <div class="two">
-      ${Object.keys(one.evidence).length ? html`<section><h2>Seen when it began</h2>${table('Evidence', ['Member', '~Was'], Object.entries(one.evidence), true)}</section>` : nothing}
-      ${now?.dns.desired.length ? html`<section><h2>DNS now, server by server</h2>${groupNames(now.dns)}</section>` : nothing}</div>
+      ${Object.keys(one.evidence).length ? html`<section><h2>Member states at the start</h2>${table('Evidence', ['Member', '~State'], Object.entries(one.evidence), true)}</section>` : nothing}
+      ${now?.dns.desired.length ? html`<section><h2>Current DNS state by server</h2>${groupNames(now.dns)}</section>` : nothing}</div>
     <h2>Steps, hooks and notes</h2>${table('Steps', ['Time', '#After', 'Step', '~What happened', '#Log index'],
       one.events.map(event => [moment(event.timestampMillis, 'fine'), span(event.timestampMillis - one.events[0].timestampMillis), event.kind, said(event), event.index]), true)}`;
 }

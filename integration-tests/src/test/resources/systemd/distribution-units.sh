@@ -269,7 +269,7 @@ signal() {
 
 exited() { [ ! -e "/proc/$(cat "/run/$1.signalled")" ]; }
 
-exit_reported() { journalctl --unit "ha-agent@$1-a" --output=cat | grep "server process ended: .*/$(cat "/run/$1.signalled")/"; }
+exit_reported() { journalctl --unit "ha-agent@$1-a" --output=cat | grep "server process exited: .*/$(cat "/run/$1.signalled")/"; }
 
 add_replica() {
   systemctl start "ha-agent@$1-b"

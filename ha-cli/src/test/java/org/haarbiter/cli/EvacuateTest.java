@@ -51,10 +51,10 @@ class EvacuateTest {
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
 
         HactlResult evacuated = hactl("evacuate", "north", "--yes", REASON);
-        assertThat(evacuated.out()).contains("  1/2  orders: db-3 takes writes");
+        assertThat(evacuated.out()).contains("  1/2  orders: db-3 is writable");
         assertThat(evacuated.code()).isEqualTo(ExitCode.INCOMPLETE);
         assertThat(evacuated.err())
-                .isEqualTo("hactl: 1 group(s) aren't moved yet; the masters do it as soon as they can: items (it has no"
+                .isEqualTo("hactl: 1 group(s) have not moved yet; the masters will move them as soon as possible: items (it has no"
                         + " member outside north)\n");
         assertThat(hactl("status").out())
                 .containsPattern(
@@ -68,7 +68,7 @@ class EvacuateTest {
 
         HactlResult failback = hactl("return", "north", "--yes", REASON);
         assertThat(failback.code()).as(failback.err()).isZero();
-        assertThat(failback.out()).contains("1 group(s) come back", "  1/1  orders: db-1 takes writes");
+        assertThat(failback.out()).contains("1 group(s) will fail back", "  1/1  orders: db-1 is writable");
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
         assertThat(hactl("log").out()).contains("failback-started", "evacuation-started");
     }
@@ -77,25 +77,25 @@ class EvacuateTest {
     void evacuationCanBeStoppedWithoutFailback() throws IOException {
         assertThat(hactl("evacuate", "north", "--yes", "--no-wait", REASON).code())
                 .isZero();
-        assertThat(hactl("evacuate", "north", "--stop", REASON).out()).contains("no further group is moved");
+        assertThat(hactl("evacuate", "north", "--stop", REASON).out()).contains("no further groups will be moved");
         assertThat(hactl("evacuate", "north", "--stop", REASON).err()).contains("already");
         JsonNode site = hactl("evacuate", "north", "--dry-run", "-o", "json").json();
         assertThat(site.at("/evacuation/stage").asText()).isEqualTo("stopped");
-        assertThat(hactl("return", "north", "--stay", REASON).out()).contains("every group stays where it is");
+        assertThat(hactl("return", "north", "--stay", REASON).out()).contains("every group keeps its current primary");
         assertThat(hactl("status").out()).containsPattern("orders +mysql +[a-z]+ +db-3");
-        assertThat(hactl("return", "north", "--yes", REASON).err()).contains("refused: site north isn't evacuated");
+        assertThat(hactl("return", "north", "--yes", REASON).err()).contains("rejected: site north is not evacuated");
     }
 
     @Test
     void invalidRequestMovesNothing() {
         HactlResult unknown = hactl("evacuate", "east", "--dry-run");
         assertThat(unknown.code()).isEqualTo(ExitCode.NOT_FOUND);
-        assertThat(unknown.err()).contains("no member of any group is in a site 'east' (known: north, south)");
+        assertThat(unknown.err()).contains("no member of any group is in site 'east' (known: north, south)");
         assertThat(hactl("evacuate", "north", "--yes").err()).contains("--reason: missing");
-        assertThat(hactl("evacuate", "north", REASON).err()).contains("1 group(s) leave site north.", "add --yes");
+        assertThat(hactl("evacuate", "north", REASON).err()).contains("1 group(s) will leave site north.", "add --yes");
         assertThat(hactl("evacuate", "north", "--yes", "--parallel", "0", REASON)
                         .err())
-                .contains("refused: parallel: 0 (must be 1 to 100 groups)");
+                .contains("rejected: parallel: 0 (must be 1 to 100 groups)");
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED").containsPattern("orders +mysql +ok +db-1");
     }
 
@@ -107,9 +107,9 @@ class EvacuateTest {
                 .containsPattern("FAILOVER_PAUSED north: .*alice@desk until [0-9T:Z-]+: work on the power")
                 .containsPattern("FAILOVER_PAUSED orders: .*\\n.*hactl resume --site north --reason")
                 .containsPattern("orders +mysql +paused");
-        assertThat(hactl("resume", "--fleet", REASON).err()).contains("the fleet isn't paused");
+        assertThat(hactl("resume", "--fleet", REASON).err()).contains("the fleet is not paused");
         assertThat(hactl("resume", "--site", "north", REASON).code()).isZero();
-        assertThat(hactl("resume", "--site", "north", REASON).err()).contains("refused: site north isn't paused");
+        assertThat(hactl("resume", "--site", "north", REASON).err()).contains("rejected: site north is not paused");
         assertThat(hactl("pause", "--site", "east", REASON).err()).contains("(known: north, south)");
     }
 }

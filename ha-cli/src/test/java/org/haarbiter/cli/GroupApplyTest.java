@@ -71,14 +71,14 @@ class GroupApplyTest {
                   ~ priority: 5 -> 1
                   + class marketing: pinned to db-3, falls back to any
                   + class reports: follows replicas
-                2 group(s): 2 would change, 0 were so already; nothing was changed
+                2 group(s): 2 would change, 0 unchanged; nothing was changed
                 """);
         assertThat(hactl("group", "show", "orders").out()).contains("lossless");
 
         HactlResult applied = hactl("group", "apply", "--file", file, REASON);
 
         assertThat(applied.code()).as(applied.err()).isZero();
-        assertThat(applied.out()).endsWith("2 group(s): 2 changed, 0 were so already\n");
+        assertThat(applied.out()).endsWith("2 group(s): 2 changed, 0 unchanged\n");
         JsonNode settings =
                 hactl("group", "show", "orders", "-o", "json").json().path("settings");
         assertThat(settings.at("/policy/durability").asText()).isEqualTo("bounded");
@@ -86,7 +86,7 @@ class GroupApplyTest {
         assertThat(settings.at("/trafficClasses/0/pins/0").asText()).isEqualTo("db-3");
         assertThat(hactl("log", "orders").out()).contains("as it was agreed");
         assertThat(hactl("group", "apply", "-f", file, REASON).out())
-                .isEqualTo("2 group(s): 0 changed, 2 were so already\n");
+                .isEqualTo("2 group(s): 0 changed, 2 unchanged\n");
     }
 
     @Test
@@ -134,8 +134,8 @@ class GroupApplyTest {
                 .contains("a.yaml:2: groups.orders.prioriti: unknown (did you mean priority?)")
                 .contains("a.yaml:4: groups.items.priority: 10 (must be 1 to 9)")
                 .contains(
-                        "a.yaml:6: groups.items.traffic-classes.m.follow: replicas (must not stand beside pin: one of both)")
-                .contains("a.yaml:7: groups.items.traffic-classes.n.fallback: any (only with pin")
+                        "a.yaml:6: groups.items.traffic-classes.m.follow: replicas (must not be combined with pin)")
+                .contains("a.yaml:7: groups.items.traffic-classes.n.fallback: any (only valid with pin")
                 .contains("b.yaml:3: groups.accounts_: 'accounts_' (must not contain '_'")
                 .contains("b.yaml:3: groups.accounts_.durability: bounded (needs max-lag-millis");
         assertThat(hactl("log").out()).doesNotContain("policy-changed");
@@ -152,7 +152,7 @@ class GroupApplyTest {
         assertThat(result.err()).contains("users").contains("nothing was changed");
         assertThat(hactl("log").out()).doesNotContain("policy-changed");
         assertThat(hactl("group", "apply", "-f", file, "-f", duplicate, REASON).err())
-                .contains("groups.orders: it stands in " + file + " too");
+                .contains("groups.orders: also defined in " + file + " (must be defined only once)");
         assertThat(hactl("group", "apply", "-f", file).err()).contains("--reason: missing");
         assertThat(hactl("group", "apply", "-f", directory.resolve("none.yaml").toString(), REASON)
                         .err())
@@ -174,8 +174,8 @@ class GroupApplyTest {
 
         assertThat(result.code()).isEqualTo(1);
         assertThat(result.out())
-                .contains("  ! refused: max-lag-millis is 100 (must be at least")
-                .contains("2 group(s): 1 changed, 0 were so already, 1 refused");
+                .contains("  ! rejected: max-lag-millis must be at least").contains(", got 100;")
+                .contains("2 group(s): 1 changed, 0 unchanged, 1 rejected");
         assertThat(hactl("group", "apply", "-f", file, "--dry-run", "-o", "json")
                         .json()
                         .at("/groups/1/changes"))
@@ -200,7 +200,7 @@ class GroupApplyTest {
 
         HactlResult unchanged = edit("true");
         assertThat(unchanged.code()).as(unchanged.err()).isZero();
-        assertThat(unchanged.out()).isEqualTo("1 group(s): 0 changed, 1 were so already\n");
+        assertThat(unchanged.out()).isEqualTo("1 group(s): 0 changed, 1 unchanged\n");
 
         HactlResult changed = edit("sed -i -e 's/priority: 5/priority: 2/' -e 's/fallback: any/fallback: none/'");
         assertThat(changed.code()).as(changed.err()).isZero();
@@ -210,7 +210,7 @@ class GroupApplyTest {
                         "~ class marketing: pinned to db-3, falls back to any -> pinned to db-3",
                         "1 changed");
 
-        assertThat(edit("false").err()).contains("the editor 'false' ended with 1; nothing was changed");
+        assertThat(edit("false").err()).contains("the editor 'false' exited with code 1; nothing was changed");
         HactlResult invalid = edit("sed -i 's/priority: 2/priority: 20/'");
         assertThat(invalid.code()).isEqualTo(2);
         assertThat(invalid.err()).contains("priority: 20 (must be 1 to 9)").contains("nothing was changed");

@@ -175,7 +175,7 @@ class HactlAccessTest {
                     "--token-file",
                     file.toString());
             assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
-            assertThat(lines.poll(1, TimeUnit.MINUTES)).endsWith("not an SSL/TLS record (TLS is set at one end only)");
+            assertThat(lines.poll(1, TimeUnit.MINUTES)).endsWith("not an SSL/TLS record (TLS is enabled on only one side)");
         } finally {
             log.setFilter(null);
         }
@@ -193,7 +193,7 @@ class HactlAccessTest {
                     ? runWithToken(TOKEN, command)
                     : runWithToken(TOKEN, command, "orders", REASON);
             assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
-            assertThat(result.err()).contains("an agent answers there", "nothing was sent");
+            assertThat(result.err()).contains("the peer is an agent, not a master", "nothing was sent");
         }
     }
 
@@ -209,7 +209,7 @@ class HactlAccessTest {
             interceptor.setDaemon(true);
             interceptor.start();
             HactlResult result = runWithToken(TOKEN, "status", "--masters", "127.0.0.1:" + listener.getLocalPort());
-            assertThat(result.err()).contains("an agent answers there", "nothing was sent");
+            assertThat(result.err()).contains("the peer is an agent, not a master", "nothing was sent");
             interceptor.join(10_000);
         }
         assertThat(requestLines).containsExactly("GET /v1/status HTTP/1.1", "");
@@ -247,15 +247,15 @@ class HactlAccessTest {
     void agentAndMasterCertificatesHaveNoRole() {
         HactlResult stolen = runAs(agent, "status");
         assertThat(stolen.code()).isEqualTo(7);
-        assertThat(stolen.err()).contains("the certificate is that of an agent");
-        assertThat(runAs(master, "status").err()).contains("the certificate is that of a master");
+        assertThat(stolen.err()).contains("the certificate belongs to an agent");
+        assertThat(runAs(master, "status").err()).contains("the certificate belongs to a master");
     }
 
     @Test
     void recordsTokenOwnerAsActor() throws Exception {
         assertThat(runWithToken(TOKEN, "pause", "orders", REASON).code()).isZero();
         assertThat(runWithToken(TOKEN, "log", "-o", "json").out())
-                .contains("ci (says alice@desk)")
+                .contains("ci (claims alice@desk)")
                 .contains("planned work");
         HactlResult policy = runWithToken(TOKEN, "group", "set", "orders", "--priority", "1", REASON);
         assertThat(policy.code()).isEqualTo(7);
@@ -268,18 +268,18 @@ class HactlAccessTest {
     void explainsAuthenticationFailures() throws Exception {
         HactlResult anonymous = hactl("status");
         assertThat(anonymous.code()).isEqualTo(7);
-        assertThat(anonymous.err()).contains("who asks isn't known: neither a certificate nor a token was sent");
+        assertThat(anonymous.err()).contains("authentication required: neither a certificate nor a token was sent");
         HactlResult unknown = runAs(noRole, "status");
         assertThat(unknown.code()).isEqualTo(7);
-        assertThat(unknown.err()).contains("the certificate of nora, nora@example.org has no role here");
+        assertThat(unknown.err()).contains("the certificate of nora, nora@example.org has no role (");
         HactlResult badToken = runWithToken("f".repeat(32), "status");
         assertThat(badToken.code()).isEqualTo(7);
-        assertThat(badToken.err()).contains("the token isn't known here");
+        assertThat(badToken.err()).contains("unknown token");
         // Of another authority, with a name that has a role here.
         TlsSettings forged = new TlsSettings(untrusted.certificate(), untrusted.key(), master.ca(), true);
         HactlResult foreign = runAs(forged, "status");
         assertThat(foreign.code()).isEqualTo(7);
-        assertThat(foreign.err()).contains("a certificate of another authority isn't sent");
+        assertThat(foreign.err()).contains("a certificate from another CA is not sent");
         // An operator's wrong token isn't made good by a certificate.
         write(directory.resolve("token"), "f".repeat(32));
         assertThat(runAs(
@@ -380,7 +380,7 @@ class HactlAccessTest {
         arbiter.otherLeader = HostPort.parse("127.0.0.9:7300");
         HactlResult redirected = runWithToken(TOKEN, "pause", "orders", REASON);
         assertThat(redirected.code()).isEqualTo(4);
-        assertThat(redirected.err()).contains("127.0.0.9:7300").contains("the token isn't sent there");
+        assertThat(redirected.err()).contains("127.0.0.9:7300").contains("the token is not sent there");
         Path file = directory.resolve("token");
         HactlResult plain = HactlResult.run(
                 directory,
@@ -393,7 +393,7 @@ class HactlAccessTest {
                 "--token-file",
                 file.toString());
         assertThat(plain.code()).isEqualTo(2);
-        assertThat(plain.err()).contains("a token isn't sent to 10.1.2.3:7300 in plain text");
+        assertThat(plain.err()).contains("cannot send a token to 10.1.2.3:7300 in plain text");
     }
 
     @Test
@@ -501,6 +501,6 @@ class HactlAccessTest {
         HactlResult plain = HactlResult.run(
                 directory.resolve("none"), Map.of("HA_MASTERS", arbiter.address()), "", false, "status");
         assertThat(plain.code()).isEqualTo(3);
-        assertThat(plain.err()).contains("where its admin port is encrypted, give --ca");
+        assertThat(plain.err()).contains("if its admin port uses TLS, give --ca");
     }
 }

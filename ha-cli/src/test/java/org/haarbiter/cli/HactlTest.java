@@ -142,9 +142,9 @@ class HactlTest {
         assertThat(healthy.out())
                 .startsWith("Group orders: ok, epoch 1, lossless")
                 .containsPattern("(?m)^db-1 +north +127.0.1.1:3306 +primary +running +- +0 ms")
-                .containsPattern("(?m)^\\+ db-2 +north +127.0.1.2:3306 +replica +running +receives, applies +0 ms")
+                .containsPattern("(?m)^\\+ db-2 +north +127.0.1.2:3306 +replica +running +receiving, applying +0 ms")
                 .containsPattern("(?m)^\\+ db-3 ")
-                .doesNotContain("aren't in the tree");
+                .doesNotContain("are not in the replication tree");
         SingleNodeArbiter.Server chained = arbiter.server("orders/db-3");
         chained.appliesGoals = false;
         chained.source = arbiter.server("orders/db-2").address;
@@ -152,7 +152,7 @@ class HactlTest {
         chained.source = null;
         assertThat(hactl("topology", "orders").out())
                 .containsPattern("(?m)^db-3 ")
-                .endsWith("1 of 3 aren't in the tree of the primary, db-1\n");
+                .endsWith("1 of 3 are not in the replication tree of the primary, db-1\n");
         assertThat(hactl("topology", "nobody").code()).isEqualTo(ExitCode.NOT_FOUND);
     }
 
@@ -166,7 +166,7 @@ class HactlTest {
         assertThat(hactl(Map.of("HA_MASTERS", arbiter.address()), "", true, "watch", "--count", "1")
                         .out())
                 .startsWith("\u001b[H\u001b[2JAt ")
-                .contains("Ctrl-C ends it");
+                .contains("press Ctrl-C to exit");
         assertThat(hactl("watch", "nobody").code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(hactl("watch", "--every", "0").err()).contains("--every: 0.0 (must be 0.1 to 3600 seconds)");
         HactlResult unreachable =
@@ -204,7 +204,7 @@ class HactlTest {
             logThread.interrupt();
             logThread.join();
         }
-        assertThat(hactl("log", "--follow", "--full").err()).contains("--follow prints entries");
+        assertThat(hactl("log", "--follow", "--full").err()).contains("--follow cannot be combined with --full");
     }
 
     private static void awaitOutput(StringWriter out, String text) throws InterruptedException {
@@ -220,7 +220,7 @@ class HactlTest {
     @Test
     void logFiltersBySince() {
         assertThat(hactl("log", "--since", "10m").out()).contains("adoption");
-        assertThat(hactl("log", "--since", "0s").out()).isEqualTo("The switch log has nothing of that.\n");
+        assertThat(hactl("log", "--since", "0s").out()).isEqualTo("The audit log has no matching entries.\n");
         assertThat(hactl("log", "--since", "yesterday").err())
                 .contains("--since: 'yesterday' (must be a number and s, m, h or d, such as 90s or 12h)");
     }
@@ -239,7 +239,7 @@ class HactlTest {
                 .contains("switchover")
                 .doesNotContain("adoption");
         assertThat(hactl("log", "--member", "db-2").out()).doesNotContain("switchover");
-        assertThat(hactl("log", "--until", "1h").out()).isEqualTo("The switch log has nothing of that.\n");
+        assertThat(hactl("log", "--until", "1h").out()).isEqualTo("The audit log has no matching entries.\n");
         assertThat(hactl("log", "--follow", "--by", "alice").code()).isEqualTo(ExitCode.USAGE);
     }
 
@@ -249,7 +249,7 @@ class HactlTest {
 
         List<String> lines = hactl("group", "history", "orders").out().lines().toList();
         assertThat(lines).hasSize(3);
-        assertThat(lines.get(1)).containsPattern("db-3 +2 .*till now +switchover +alice@desk +planned work");
+        assertThat(lines.get(1)).containsPattern("db-3 +2 .*so far +switchover +alice@desk +planned work");
         assertThat(lines.get(2)).containsPattern("db-1 +1 .*adoption +rule ADOPT");
     }
 
@@ -273,7 +273,7 @@ class HactlTest {
                 .contains("<td>orders</td>")
                 .endsWith("</html>\n");
         assertThat(hactl("report", "nope").code()).isEqualTo(ExitCode.NOT_FOUND);
-        assertThat(hactl("report", "--site", "nope").err()).contains("no site 'nope' (there are north)");
+        assertThat(hactl("report", "--site", "nope").err()).contains("no site 'nope' (known: north)");
         assertThat(hactl("status", "-o", "html").err()).contains("only hactl report writes HTML");
     }
 
@@ -297,7 +297,7 @@ class HactlTest {
                 .containsPattern("db-1 +north +127.0.1.1:3306 +primary +running +open@1")
                 .containsPattern("db-2 +north +127.0.1.2:3306 +replica +running +read-only|fenced@1")
                 .contains("orders-rw -> 127.0.1.1 (ttl 1 s)")
-                .contains("db-1 holds 3e11fa47");
+                .contains("db-1 received 3e11fa47");
         assertThat(hactl("group", "list").out()).contains("orders").doesNotContain("PROBLEMS");
     }
 
@@ -307,11 +307,11 @@ class HactlTest {
 
         assertThat(result.code()).isZero();
         assertThat(result.out())
-                .contains("all is well: db-1 takes writes under epoch 1")
-                .contains("lossless: every commit of db-1 waits for 1 of 2 followers")
-                .contains("followed by an automatic switch to one of db-2, db-3; 0 replica(s) may be lost")
+                .contains("healthy: db-1 is writable at epoch 1")
+                .contains("lossless: every commit of db-1 waits for 1 of 2 replicas")
+                .contains("triggers an automatic failover to one of db-2, db-3; this tolerates the loss of 0 replica(s)")
                 .containsPattern("PRIMARY_DEAD +skipped")
-                .contains("When the primary's process has ended, a replica takes over.");
+                .contains("When the primary's process exits, a replica is promoted.");
     }
 
     @Test
@@ -328,7 +328,7 @@ class HactlTest {
 
     @Test
     void showsAgentLossProtection() {
-        String sealed = "lossless: db-1 can't acknowledge a write any more once its replicas are sealed";
+        String sealed = "lossless: db-1 cannot acknowledge writes once its replicas are sealed";
         assertThat(hactl("why", "orders").out())
                 .contains("- agent lost: " + sealed)
                 .contains("no service manager fences it (WatchdogSec, ExecStopPost)");
@@ -337,10 +337,10 @@ class HactlTest {
         arbiter.server("orders/db-2").watchdog = new WatchdogStatus(WatchdogStatus.Kind.ALWAYS, 1_500);
         assertThat(hactl("group", "show", "orders").out())
                 .contains("Agent lost:      " + sealed)
-                .contains("the service manager fences it within 2000 ms of its agent's last sign of life, before its"
-                        + " permission ends; less so of db-3, which may be promoted");
+                .contains("the service manager fences it within 2000 ms of its agent's last watchdog ping, before its"
+                        + " lease expires; protection is weaker on db-3, which may be promoted");
         arbiter.server("orders/db-1").watchdog = new WatchdogStatus(WatchdogStatus.Kind.STOP_HOOK, 0);
-        assertThat(hactl("why", "orders").out()).contains("but notices none that stands still (WatchdogSec)");
+        assertThat(hactl("why", "orders").out()).contains("but does not detect a hung agent (WatchdogSec)");
     }
 
     @Test
@@ -351,7 +351,7 @@ class HactlTest {
         assertThat(hactl("status").out())
                 .containsPattern("carts +mysql +not-adopted +- +- +0")
                 .containsPattern("GROUP_NOT_ADOPTED carts: .*db-1, db-3");
-        assertThat(hactl("why", "carts").out()).contains("rule ADOPT holds everything after it back");
+        assertThat(hactl("why", "carts").out()).contains("rule ADOPT blocks all later rules");
     }
 
     @Test
@@ -370,10 +370,10 @@ class HactlTest {
                 .contains("Group orders, epoch 2: failover from db-1 to db-2: completed")
                 .contains("DNS pending")
                 .contains("By:      rule PRIMARY_DEAD")
-                .contains("Why:     the process of db-1 has ended: exited on signal 9 (PRIMARY_DEAD)")
-                .contains("Proof:   lossless: 2 of 2 followers are sealed")
+                .contains("Why:     the process of db-1 has exited: exited on signal 9 (PRIMARY_DEAD)")
+                .contains("Proof:   lossless: 2 of 2 replicas are sealed")
                 .contains("Kept:    3e11fa47-71ca-11e1-9e33-c80aa9429562:1-100")
-                .contains("db-1: dead (exited on signal 9), heard")
+                .contains("db-1: dead (exited on signal 9), last seen")
                 .containsPattern("\\+\\d+ ms +candidate-selected +db-2: lossless")
                 .containsPattern("promoted +\\d+\\.\\d ms");
     }
@@ -383,15 +383,15 @@ class HactlTest {
         Map<String, String> environment = Map.of("HA_MASTERS", arbiter.address());
         HactlResult unconfirmed = hactl("failover", "orders", REASON);
         assertThat(unconfirmed.code()).isEqualTo(2);
-        assertThat(unconfirmed.err()).contains("is cut off from its clients at once", "add --yes");
+        assertThat(unconfirmed.err()).contains("will be fenced immediately", "add --yes");
 
         HactlResult result = hactl(environment, "orders\n", true, "failover", "orders", "--to", "db-3", REASON);
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
                 .contains(
-                        "failover of group 'orders' from db-1 to db-3 begins",
-                        "db-3 takes writes under epoch 2",
-                        "lossless: 2 of 2 followers are sealed");
+                        "failover of group 'orders' from db-1 to db-3 started",
+                        "db-3 is writable at epoch 2",
+                        "lossless: 2 of 2 replicas are sealed");
         assertThat(hactl("log", "orders").out())
                 .containsPattern("orders +[\\d.]+ m?s +\\d+ ms +[\\d.]+ m?s +2 +manual +db-1 +db-3 +completed");
 
@@ -399,7 +399,7 @@ class HactlTest {
         arbiter.server("orders/db-1").state = ServerState.HUNG;
         HactlResult rejected = hactl("failover", "orders", "--yes", REASON);
         assertThat(rejected.code()).isEqualTo(1);
-        assertThat(rejected.err()).contains("wouldn't end well: Only 0 of the");
+        assertThat(rejected.err()).contains("would not succeed: Only 0 of the");
     }
 
     @Test
@@ -410,14 +410,14 @@ class HactlTest {
         assertThat(plan.out())
                 .contains(
                         "Group orders, epoch 1: switchover from db-1 to db-3\n",
-                        "Lost:     nothing: db-3 opens once it holds everything that db-1 has",
-                        "Expected: not known",
+                        "Lost:     nothing: db-3 becomes writable only after it has applied everything from db-1",
+                        "Expected: unknown",
                         "orders-rw: 127.0.1.1 -> 127.0.1.3")
                 .containsPattern("db-3 +north +127.0.1.3:3306 +yes +0 +-")
-                .containsPattern("db-2 +north +127.0.1.2:3306 +no +0 +db-2 can't be promoted: it is hung");
+                .containsPattern("db-2 +north +127.0.1.2:3306 +no +0 +db-2 cannot be promoted: it is hung");
         HactlResult rejected = hactl("plan", "orders", "--to", "db-2");
         assertThat(rejected.code()).isEqualTo(1);
-        assertThat(rejected.out()).contains("refused: db-2 can't be promoted");
+        assertThat(rejected.out()).contains("rejected: db-2 cannot be promoted");
         assertThat(hactl("log", "orders").out()).as("nothing was done").doesNotContain("switch");
 
         arbiter.server("orders/db-2").state = ServerState.RUNNING;
@@ -426,12 +426,12 @@ class HactlTest {
                 saved, hactl("plan", "orders", "--to", "db-3", "-o", "yaml").out());
         HactlResult applied = hactl("apply", saved.toString(), REASON);
         assertThat(applied.code()).as(applied.err()).isZero();
-        assertThat(applied.out()).contains("db-3 takes writes under epoch 2");
+        assertThat(applied.out()).contains("db-3 is writable at epoch 2");
 
         HactlResult stale = hactl("apply", saved.toString(), REASON);
         assertThat(stale.code()).isEqualTo(1);
         assertThat(stale.err())
-                .contains("it was planned at epoch 1, and group 'orders' is at epoch 2 with primary db-3");
+                .contains("the plan was made at epoch 1, but group 'orders' is at epoch 2 with primary db-3");
         assertThat(hactl("plan", "orders").out()).containsPattern("Expected: \\d+ ms without writes, the median of 1");
     }
 
@@ -445,11 +445,11 @@ class HactlTest {
         arbiter.server("orders/db-2").state = ServerState.HUNG;
         HactlResult ineligible = hactl("apply", saved.toString(), REASON);
         assertThat(ineligible.code()).isEqualTo(1);
-        assertThat(ineligible.err()).contains("db-2 can't be promoted: it is hung");
+        assertThat(ineligible.err()).contains("db-2 cannot be promoted: it is hung");
 
         Files.writeString(saved, "kind: switchover\n");
         assertThat(hactl("apply", saved.toString(), REASON).err())
-                .contains("to: missing (must be a plan of hactl plan");
+                .contains("to: missing (must be a plan written by hactl plan");
         assertThat(hactl("plan", "nothing").code()).isEqualTo(5);
     }
 
@@ -464,17 +464,17 @@ class HactlTest {
         assertThat(show.out())
                 .containsPattern("db-3 +north +127.0.1.3:3306 +fenced +running")
                 .containsPattern("MEMBER_OUT_OF_SERVICE db-3: .*planned work.\n.*hactl unfence orders db-3 --reason");
-        assertThat(hactl("log", "orders").out()).contains("member-fenced", "db-3 no longer counts as an acknowledger");
+        assertThat(hactl("log", "orders").out()).contains("member-fenced", "db-3 is out of sync and no longer counts as a sync replica");
         assertThat(hactl("dns", "orders").out()).contains("127.0.1.2").doesNotContain("127.0.1.3");
         assertThat(hactl("promote", "orders", "db-3", REASON).err())
                 .contains("(hactl unfence orders db-3 --reason ... ends it)");
         assertThat(hactl("switchover", "orders", "--to", "db-3", REASON).err()).contains("is out of service");
-        assertThat(hactl("fence", "orders", "db-3", REASON).err()).contains("out of service already");
+        assertThat(hactl("fence", "orders", "db-3", REASON).err()).contains("already out of service");
 
         assertThat(hactl("unfence", "orders", "db-3", REASON).code()).isZero();
         assertThat(hactl("group", "show", "orders").out()).containsPattern("db-3 +north +127.0.1.3:3306 +replica");
         assertThat(hactl("unfence", "orders", "db-3", REASON).err())
-                .contains("isn't out of service by anybody's order");
+                .contains("is not fenced by an operator");
     }
 
     @Test
@@ -490,12 +490,12 @@ class HactlTest {
         assertThat(hactl("switchover", "orders", "--cancel", REASON).out()).contains("is cancelled");
         assertThat(hactl("status").out()).doesNotContain("Scheduled");
         assertThat(hactl("switchover", "orders", "--cancel", REASON).err())
-                .contains("no switch of group 'orders' is scheduled");
+                .contains("no switchover of group 'orders' is scheduled");
         assertThat(hactl("switchover", "orders", "--at", "2020-01-01T00:00", REASON)
                         .err())
-                .contains("must be to come");
+                .contains("must be in the future");
         assertThat(hactl("switchover", "orders", "--at", "tonight", REASON).err())
-                .contains("--at: 'tonight' (must be a time as");
+                .contains("--at: 'tonight' (must be a time such as");
 
         ZonedDateTime now = ZonedDateTime.parse("2026-12-18T22:00:00+01:00[Europe/Berlin]");
         assertThat(Instant.ofEpochMilli(TimeParser.parseMillis("--at", "03:30", now)))
@@ -512,10 +512,10 @@ class HactlTest {
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
-                .contains("planned switch of group 'orders' from db-1 to db-3 begins")
-                .contains("db-3 takes writes under epoch 2")
-                .contains("every DNS server shows it")
-                .contains("it holds everything that the drained primary db-1 has");
+                .contains("switchover of group 'orders' from db-1 to db-3 started")
+                .contains("db-3 is writable at epoch 2")
+                .contains("all DNS servers are updated")
+                .contains("it has all transactions of the drained primary db-1");
         assertThat(hactl("log", "orders", "--switch", "2").out())
                 .contains("By:      alice@desk")
                 .contains("planned work");
@@ -528,9 +528,9 @@ class HactlTest {
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
-                .contains("planned switch of group 'orders' from db-1 to db-3 begins")
-                .contains("db-3 takes writes under epoch 2")
-                .containsPattern("\\d m?s without writes \\(write pause\\)\\Rdb-3 takes writes");
+                .contains("switchover of group 'orders' from db-1 to db-3 started")
+                .contains("db-3 is writable at epoch 2")
+                .containsPattern("\\d m?s without writes \\(write pause\\)\\Rdb-3 is writable");
     }
 
     @Test
@@ -541,7 +541,7 @@ class HactlTest {
         HactlResult rejected = hactl("switchover", "orders", "--to", "db-3", REASON);
 
         assertThat(rejected.code()).isEqualTo(1);
-        assertThat(rejected.err()).contains("db-3 can't be promoted: it is hung");
+        assertThat(rejected.err()).contains("db-3 cannot be promoted: it is hung");
     }
 
     @Test
@@ -562,7 +562,7 @@ class HactlTest {
 
         assertThat(result.code()).isEqualTo(6);
         assertThat(result.err())
-                .contains("accepted, but not complete after 1 s: db-1 isn't drained yet (hactl why orders)");
+                .contains("accepted, but not complete after 1 s: db-1 is not drained yet (hactl why orders)");
         assertThat(hactl("group", "show", "orders").out()).contains("Phase:           draining for");
     }
 
@@ -579,7 +579,7 @@ class HactlTest {
         HactlResult result = hactl("promote", "orders", "db-1", REASON, "-o", "json");
 
         assertThat(result.code()).isEqualTo(1);
-        assertThat(result.err()).isEqualTo("hactl: refused: db-1 is the primary of group 'orders' already\n");
+        assertThat(result.err()).isEqualTo("hactl: rejected: db-1 is already the primary of group 'orders'\n");
         assertThat(result.json().at("/accepted").asBoolean(true)).isFalse();
     }
 
@@ -591,29 +591,29 @@ class HactlTest {
 
         HactlResult noTerminal = hactl(environment, "", false, command);
         assertThat(noTerminal.code()).isEqualTo(2);
-        assertThat(noTerminal.err()).contains("There is no terminal to ask on: add --yes");
+        assertThat(noTerminal.err()).contains("Cannot prompt without a terminal: add --yes");
         HactlResult unconfirmed = hactl(environment, "yes\n", true, command);
         assertThat(unconfirmed.code()).isEqualTo(2);
-        assertThat(unconfirmed.err()).contains("Type orders to go on").contains("not confirmed; nothing was done");
+        assertThat(unconfirmed.err()).contains("Type orders to continue").contains("not confirmed; nothing was done");
         HactlResult confirmed = hactl(environment, "orders\n", true, command);
         assertThat(confirmed.code()).as(confirmed.err()).isZero();
-        assertThat(hactl("log", "orders", "--limit", "1").out()).contains("a person accepted that acknowledged writes");
+        assertThat(hactl("log", "orders", "--limit", "1").out()).contains("an operator accepted that acknowledged writes");
     }
 
     @Test
     void downtimeDowngradesMemberProblems() {
         assertThat(hactl("downtime", "orders", "db-1", "--for", "2h", REASON).err())
                 .contains(
-                        "refused: db-1 is the primary of group 'orders' (first: hactl switchover orders --reason ...)");
+                        "rejected: db-1 is the primary of group 'orders' (first: hactl switchover orders --reason ...)");
         assertThat(hactl("downtime", "orders", "db-9", "--for", "2h", REASON).err())
                 .contains("no member 'db-9'");
         assertThat(hactl("downtime", "orders", "db-2", REASON).code()).isEqualTo(ExitCode.USAGE);
         assertThat(hactl("downtime", "orders", "db-2", "--for", "0s", REASON).err())
                 .contains("--for: '0s'");
         assertThat(hactl("downtime", "orders", "db-2", "--end", REASON).err())
-                .contains("refused: db-2 of group 'orders' isn't under maintenance");
+                .contains("rejected: db-2 of group 'orders' is not in downtime");
         assertThat(hactl("downtime", "orders", "db-2", "--for", "2h", REASON).out())
-                .isEqualTo("db-2 is under maintenance for 7200 s\n");
+                .isEqualTo("db-2 is in downtime for 7200 s\n");
 
         arbiter.server("orders/db-2").problems =
                 List.of(Problem.warning(ProblemCode.DISK_FULL, "Its disk is out.", ""));
@@ -627,7 +627,7 @@ class HactlTest {
         assertThat(hactl("group", "show", "orders").out()).contains("orders-ro -> 127.0.1.3 (ttl");
         assertThat(hactl("switchover", "orders", REASON).out()).contains("to db-3");
         assertThat(hactl("downtime", "orders", "db-2", "--end", REASON).out())
-                .isEqualTo("db-2 is under maintenance no more\n");
+                .isEqualTo("db-2 is no longer in downtime\n");
         assertThat(hactl("status").out()).containsPattern("orders +mysql +degraded ");
     }
 
@@ -638,7 +638,7 @@ class HactlTest {
                 .containsPattern("FAILOVER_PAUSED orders: .*alice@desk until 2[0-9T:-]+Z: planned work");
         assertThat(hactl("pause", "orders", "--for", "0s", REASON).err()).contains("--for: '0s'");
         assertThat(hactl("pause", "orders", "--for", "900d", REASON).err())
-                .contains("refused: for: 77760000000 ms (must be 1 to 31622400000, or 0 until somebody ends it)");
+                .contains("rejected: for: 77760000000 ms (must be 1 to 31622400000, or 0 for no expiry)");
         assertThat(hactl("pause", "orders", REASON).code()).isZero();
         assertThat(hactl("status").out())
                 .containsPattern("orders +mysql +paused")
@@ -650,7 +650,7 @@ class HactlTest {
         assertThat(hactl("resume", "orders", REASON).code()).isZero();
         HactlResult again = hactl("resume", "orders", REASON);
         assertThat(again.code()).isEqualTo(1);
-        assertThat(again.err()).contains("group 'orders' isn't paused");
+        assertThat(again.err()).contains("group 'orders' is not paused");
         assertThat(hactl("log", "orders").out())
                 .contains("Other events:")
                 .contains("resumed  planned work  (alice@desk)");
@@ -660,12 +660,12 @@ class HactlTest {
     void ackClearsFailoverCooldown() {
         HactlResult early = hactl("ack", "orders", REASON);
         assertThat(early.code()).isEqualTo(1);
-        assertThat(early.err()).contains("group 'orders' has no failover that isn't acknowledged");
+        assertThat(early.err()).contains("group 'orders' has no unacknowledged failover");
         arbiter.server("orders/db-1").state = ServerState.DEAD;
         assertThat(hactl("group", "list").out()).containsPattern("orders +mysql +degraded +db-2");
         assertThat(hactl("why", "orders").out()).contains("FAILOVER_COOLDOWN orders: ");
         assertThat(hactl("ack", "orders", REASON).out())
-                .contains("the failovers of group 'orders' are acknowledged (1 in a row)");
+                .contains("the failovers of group 'orders' are acknowledged (1 consecutive)");
         assertThat(hactl("why", "orders").out()).doesNotContain("FAILOVER_COOLDOWN");
         assertThat(hactl("log", "orders").out()).contains("failovers-acknowledged  planned work  (alice@desk)");
     }
@@ -674,7 +674,7 @@ class HactlTest {
     void noteAppearsInAuditLog() {
         assertThat(hactl("note", "orders", "--switch", "7", REASON).err())
                 .contains("group 'orders' has no switch 7 (must be 1 to 1)");
-        assertThat(hactl("note", "orders", REASON).out()).contains("noted at switch 1 of group 'orders'");
+        assertThat(hactl("note", "orders", REASON).out()).contains("note added to switch 1 of group 'orders'");
         assertThat(hactl("log", "orders", "--switch", "1").out()).containsPattern("note +planned work");
     }
 
@@ -720,15 +720,15 @@ class HactlTest {
         HactlResult healthy = hactl("dns");
         assertThat(healthy.code()).isZero();
         assertThat(healthy.out())
-                .contains("Zone db.test, kept by a test")
-                .contains("127.0.0.53:53  shows everything as it should be")
+                .contains("Zone db.test, managed by a test")
+                .contains("127.0.0.53:53  all records match")
                 .containsPattern("orders-rw +127.0.1.1 +1 s +orders +1 +served");
         assertThat(hactl("dns", "diff").code()).isZero();
         assertThat(hactl("dns", "diff").out()).contains("no difference");
 
         arbiter.dnsProblem = "it doesn't answer";
         assertThat(hactl("dns").out())
-                .contains("127.0.0.53:53  is wrong for 1 of 1 groups")
+                .contains("127.0.0.53:53  does not match for 1 of 1 groups")
                 .contains("orders: unreachable: it doesn't answer");
         HactlResult diff = hactl("dns", "diff", "orders");
         assertThat(diff.code()).isEqualTo(1);
@@ -742,12 +742,12 @@ class HactlTest {
         assertThat(hactl("dns", "set", "Mail", "a", "10.0.0.9", "10.0.0.10", "--ttl", "30", REASON)
                         .out())
                 .contains("set: mail A 30 s: 10.0.0.9, 10.0.0.10");
-        assertThat(hactl("dns").out()).containsPattern("mail +A 10.0.0.9, 10.0.0.10 +30 s +- +- +by hand");
+        assertThat(hactl("dns").out()).containsPattern("mail +A 10.0.0.9, 10.0.0.10 +30 s +- +- +static");
         assertThat(hactl("dns", "set", "mail", "A", "10.0.0.9", "10.0.0.10", "--ttl", "30", REASON)
                         .err())
-                .contains("the records mail A are that already");
+                .contains("the records mail A already have these values");
         assertThat(hactl("dns", "set", "mail", "CNAME", "www", REASON).err())
-                .contains("'mail' has A records, and a name that has a CNAME record can have no other");
+                .contains("'mail' has A records, and a CNAME record cannot coexist with other records");
         assertThat(hactl("dns", "remove", "mail", "TXT", REASON).err()).contains("there are no records mail TXT");
         assertThat(hactl("dns", "remove", "mail", "A", REASON).out()).contains("removed: mail A 30 s");
         assertThat(hactl("log").out()).contains("records-removed");
@@ -769,7 +769,7 @@ class HactlTest {
                 .contains("trafficClass: name: 'for_sale'");
         assertThat(hactl("class", "set", "orders", "marketing", "--follow", "members", REASON)
                         .err())
-                .contains("a pinned name needs a member at least");
+                .contains("a pinned traffic class needs at least one member");
         assertThat(hactl("class", "remove", "orders", "marketing", REASON).err())
                 .contains("group 'orders' has no traffic class 'marketing'");
         assertThat(hactl("class", "set", "orders", "marketing", "--follow", "primary", "--fallback", "any", REASON)
@@ -793,10 +793,10 @@ class HactlTest {
 
     @Test
     void setsChecksOverridesAndRemovesEndpoints() throws IOException {
-        assertThat(hactl("endpoint", "list").out()).contains("There are no groups of endpoints");
+        assertThat(hactl("endpoint", "list").out()).contains("No endpoint groups");
         assertThat(hactl("endpoint", "set", "web", endpointFile(WEB), REASON).out())
-                .contains("set: n-1 10.1.0.1 in n1, n-2 10.1.0.2 in n1, s-1 2001:db8::1 in s1; all of the healthy, 1 at"
-                        + " least; HTTP port 8080 /up, status 200 to 399, body with 'ok' every 2000 ms");
+                .contains("set: n-1 10.1.0.1 in n1, n-2 10.1.0.2 in n1, s-1 2001:db8::1 in s1; all of the healthy endpoints,"
+                        + " at least 1; HTTP port 8080 /up, status 200 to 399, body with 'ok' every 2000 ms");
         assertThat(hactl("endpoint", "list").out()).containsPattern("web +0/3 +n-1, n-2, s-1 +all +HTTP port 8080 /up");
         assertThat(hactl("endpoint", "show", "web").out())
                 .contains("ENDPOINT_UNCHECKED web: n-1 (10.1.0.1)")
@@ -808,24 +808,24 @@ class HactlTest {
         assertThat(show.out())
                 .contains("Endpoints web, mode all, min-healthy 1, TTL 5 s")
                 .contains(
-                        "Check: HTTP port 8080 /up, status 200 to 399, body with 'ok', every 2000 ms for 1000 ms at the"
-                                + " most, rise 2, fall 3")
+                        "Check: HTTP port 8080 /up, status 200 to 399, body with 'ok', every 2000 ms, timeout"
+                                + " 1000 ms, rise 2, fall 3")
                 .contains("ENDPOINT_UNHEALTHY web: n-2 (10.1.0.2) is unhealthy: m1: connecting: refused")
                 .containsPattern("ENDPOINT_CAPACITY_EXCEEDED web: .*900, 100 more")
                 .containsPattern("n-1 +10.1.0.1 +n1 +healthy +\\S+ \\S+ +in +- +\\d+\\.\\d % +m1 healthy")
                 .containsPattern("n-2 +10.1.0.2 +n1 +unhealthy +\\S+ \\S+ +out +- +- +m1 unhealthy")
-                .contains("n-2, as m1 finds it: connecting: refused");
+                .contains("n-2, as checked by m1: connecting: refused");
         assertThat(hactl("status").out()).contains("ENDPOINT_UNHEALTHY web: n-2 (10.1.0.2)");
 
         assertThat(hactl("endpoint", "drain", "web", "n-1", REASON).out())
-                .contains("n-1 is drained; 'web' leads to s-1");
+                .contains("n-1 is drained; 'web' resolves to s-1");
         assertThat(hactl("endpoint", "show", "web").out())
                 .contains("n-1 is drained by alice@desk: planned work")
                 .containsPattern("n-1 +10.1.0.1 +n1 +healthy +\\S+ \\S+ +out +drained +-");
         assertThat(hactl("endpoint", "drain", "web", "s-1", REASON).err())
-                .contains("refused: no other endpoint of 'web' is healthy");
+                .contains("rejected: no other endpoint of 'web' is healthy");
         assertThat(hactl("endpoint", "hold", "web", "n-2", "--in", REASON).out())
-                .contains("n-2 is forced up; 'web' leads to n-2, s-1");
+                .contains("n-2 is forced up; 'web' resolves to n-2, s-1");
         assertThat(hactl("endpoint", "hold", "web", "n-2", "--in", "--out", REASON)
                         .code())
                 .isEqualTo(2);
@@ -833,14 +833,14 @@ class HactlTest {
                 .isZero();
         assertThat(hactl("endpoint", "release", "web", "s-1", REASON).code()).isZero();
         assertThat(hactl("endpoint", "undrain", "web", "n-1", REASON).out())
-                .contains("n-1 is left to the checks again; 'web' leads to n-1, n-2, s-1");
+                .contains("n-1 is controlled by health checks again; 'web' resolves to n-1, n-2, s-1");
         assertThat(hactl("endpoint", "hold", "web", "n-3", REASON).err()).contains("no endpoint 'n-3' in 'web'");
         assertThat(hactl("log", "web").out()).contains("endpoint-overridden").contains("endpoint-health-changed");
 
         assertThat(hactl("endpoint", "remove", "web", REASON).code()).isZero();
         HactlResult removed = hactl("endpoint", "show", "web");
         assertThat(removed.code()).isEqualTo(5);
-        assertThat(removed.err()).contains("no group of endpoints 'web' (there is none)");
+        assertThat(removed.err()).contains("no endpoint group 'web' (there is none)");
     }
 
     @Test
@@ -880,11 +880,11 @@ class HactlTest {
                 .contains("endpoint n-2: address: 'web-2.example' (must be an IPv4 or IPv6 address, not a host name)");
         assertThat(hactl("endpoint", "set", "web", endpointFile(WEB.replace("10.1.0.2", "10.1.0.1")), REASON)
                         .err())
-                .contains("endpoint n-2: address: 10.1.0.1 (is that of n-1 already)");
+                .contains("endpoint n-2: address: 10.1.0.1 (already used by n-1)");
         assertThat(hactl("endpoint", "set", "Web", endpointFile(WEB), REASON).err())
-                .contains("'Web' (must be in small letters");
+                .contains("'Web' (must be lower case");
         assertThat(hactl("endpoint", "set", "orders", endpointFile(WEB), REASON).err())
-                .contains("there is a group 'orders' of databases");
+                .contains("a database group 'orders' already exists");
         assertThat(hactl("endpoint", "set", "web", endpointFile(WEB)).code()).isEqualTo(2);
     }
 
@@ -933,7 +933,7 @@ class HactlTest {
         assertThat(hactl("status").err()).contains("responds, but is not acting as the leader");
 
         arbiter.otherLeader = HostPort.parse("127.0.0.1:" + freePort());
-        assertThat(hactl("status").err()).contains("can't be reached");
+        assertThat(hactl("status").err()).contains("cannot be reached");
     }
 
     @Test
@@ -944,7 +944,7 @@ class HactlTest {
                 .isZero();
         HactlResult none = hactl("status", "--masters", dead);
         assertThat(none.code()).isEqualTo(3);
-        assertThat(none.err()).contains("no master can be reached: " + dead + " refuses connections");
+        assertThat(none.err()).contains("no master can be reached: " + dead + ": connection refused");
     }
 
     @Test
@@ -956,7 +956,7 @@ class HactlTest {
                     .isEqualTo(3);
             HactlResult pause = hactl("pause", "--fleet", REASON, "--masters", address, "--timeout", "0.3");
             assertThat(pause.code()).isEqualTo(6);
-            assertThat(pause.err()).contains("the command was sent and no answer came");
+            assertThat(pause.err()).contains("the command was sent, but no response arrived");
         }
     }
 
@@ -1027,7 +1027,7 @@ class HactlTest {
         assertThat(send("POST", "/v1/commands", command).body()).contains("needs the header X-HA-Arbiter");
         assertThat(send("POST", "/v1/commands", command, "X-HA-Arbiter", "1", "Origin", "http://evil.test")
                         .body())
-                .contains("comes from another web page");
+                .contains("cross-origin commands are rejected");
         assertThat(send("POST", "/v1/commands", command, "X-HA-Arbiter", "1", "Origin", "http://" + arbiter.address())
                         .statusCode())
                 .as("from the console")
@@ -1043,7 +1043,7 @@ class HactlTest {
                 .contains("16384 bytes");
         assertThat(send("POST", "/v1/commands", "{\"command\":\"pause\",\"actor\":\"x\"}", "X-HA-Arbiter", "1")
                         .body())
-                .contains("reason: missing (pause needs it)");
+                .contains("reason: missing (required by pause)");
         assertThat(send("POST", "/v1/status", "").statusCode()).isEqualTo(405);
         assertThat(hactl("status").out()).doesNotContain("paused");
     }
@@ -1089,7 +1089,7 @@ class HactlTest {
         assertThat(send("GET", "/leader", "").statusCode()).isEqualTo(200);
         assertThat(send("GET", "/health", "").body()).isEqualTo("{\"healthy\":true,\"leading\":true}");
         assertThat(send("GET", "/metrics", "").statusCode()).isEqualTo(200);
-        assertThat(send("GET", "/v2/x", "").body()).contains("no path /v2/x (there are GET /console");
+        assertThat(send("GET", "/v2/x", "").body()).contains("unknown path /v2/x (known: GET /console");
         assertThat(send("GET", "/v1/log?limit=x", "").statusCode()).isEqualTo(400);
         arbiter.isLeader = false;
         assertThat(send("GET", "/leader", "").statusCode()).isEqualTo(503);

@@ -87,14 +87,14 @@ class ImportSentinelTest {
                 .containsPattern("127.0.9.2:6379 +replica +up +100")
                 .containsPattern("127.0.9.3:6379 +replica +up +0 \\(never promoted\\)")
                 .contains("down-after-milliseconds 1000: timing profile normal (heartbeat-timeout-millis 1500)")
-                .contains("quorum 2: nothing: a majority of the masters decides")
-                .contains("parallel-syncs 1: nothing")
-                .contains("failover-timeout 60000: nothing")
+                .contains("quorum 2: no equivalent: a majority of the masters decides")
+                .contains("parallel-syncs 1: no equivalent")
+                .contains("failover-timeout 60000: no equivalent")
                 .contains("members: [\"127.0.9.1:6379\", \"127.0.9.2:6379\", \"127.0.9.3:6379\"]")
                 .contains("redis-cli -h 127.0.0.1 -p " + sentinel.address().port() + " SENTINEL REMOVE cache")
                 .contains("Nothing was changed.");
         assertThat(result.out().indexOf("SENTINEL REMOVE"))
-                .isLessThan(result.out().indexOf("Agents: one beside"));
+                .isLessThan(result.out().indexOf("Agents: start one beside"));
         assertThat(hactl(Map.of("HA_MASTERS", arbiter.address()), "group", "list")
                         .out())
                 .doesNotContain("cache");
@@ -106,17 +106,17 @@ class ImportSentinelTest {
 
         assertThat(result.code()).as(result.err()).isZero();
         assertThat(result.out())
-                .contains("applied: group 'cache' is adopted, available, priority 2, once the agents of");
+                .contains("applied: group 'cache' will be adopted, available, priority 2, once the agents of");
         Map<String, String> masters = Map.of("HA_MASTERS", arbiter.address());
         String missing = "127.0.9.1:6379, 127.0.9.2:6379, 127.0.9.3:6379";
         assertThat(hactl(masters, "status").out())
                 .containsPattern("GROUP_NOT_ADOPTED cache: .*" + missing)
                 .containsPattern("cache +redis +not-adopted +- +- +0 +0/3");
         assertThat(hactl(masters, "group", "list").out())
-                .contains("cache is expected, and nothing is heard of the agents of " + missing);
+                .contains("cache is registered, but no heartbeat was received from the agents of " + missing);
         assertThat(hactl(masters, "group", "show", "cache").out())
-                .contains("Expected:        redis at " + missing
-                        + ", to be available, priority 2 (alice@desk: imported from" + " the Redis Sentinel "
+                .contains("Registered:      redis at " + missing
+                        + ", durability available, priority 2 (alice@desk: imported from" + " the Redis Sentinel "
                         + sentinel.address() + ")")
                 .contains("Missing agents:  " + missing + " (start ha-agent beside these servers)");
         assertThat(hactl(masters, "log", "cache").out()).contains("group-registered");
@@ -124,15 +124,15 @@ class ImportSentinelTest {
         // Again, as it is now; then no more.
         assertThat(importOnline("--apply").out())
                 .contains("bounded to 10000 ms")
-                .contains("expected otherwise before");
+                .contains("replaces the earlier registration");
         assertThat(hactl(masters, "group", "forget", "cache", "--reason=not yet")
                         .out())
-                .contains("group 'cache' is expected no more");
+                .contains("group 'cache' is no longer registered");
         HactlResult deleted = hactl(masters, "group", "show", "cache");
         assertThat(deleted.code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(hactl(masters, "group", "forget", "orders", "--yes", "--reason=not yet")
                         .err())
-                .contains("group 'orders' can't be forgotten: ");
+                .contains("group 'orders' cannot be deleted: ");
     }
 
     @Test
@@ -151,13 +151,13 @@ class ImportSentinelTest {
                 .isDirectoryContaining(path -> path.endsWith("cache"))
                 .isDirectoryNotContaining(path -> !path.endsWith("cache"));
         assertThat(result.out())
-                .contains("refused: twin: 127.0.6.1:6379 belongs to the group twins as well")
+                .contains("rejected: twin: 127.0.6.1:6379 belongs to the group twins as well")
                 .contains("applied: group 'cache'")
-                .contains("refused: orders: group 'orders' is adopted already, with primary db-1 (127.0.1.1:3306;")
+                .contains("rejected: orders: group 'orders' is already adopted, with primary db-1 (127.0.1.1:3306;")
                 .contains("IMPORT_REJECTED my_cache: ")
-                .containsPattern("refused: my_cache: .*must not contain '_'");
+                .containsPattern("rejected: my_cache: .*must not contain '_'");
         assertThat(result.err())
-                .contains("refused: my_cache, orders, twin, twins (1 of 5 groups are expected by the masters now)");
+                .contains("rejected: my_cache, orders, twin, twins (1 of 5 groups are now registered)");
     }
 
     @Test
@@ -165,7 +165,7 @@ class ImportSentinelTest {
         HactlResult lossless = importOnline("--apply", "--durability", "lossless");
         assertThat(lossless.code()).isEqualTo(ExitCode.REJECTED);
         assertThat(lossless.out())
-                .contains("refused: cache: the server acknowledges writes without waiting for replicas");
+                .contains("rejected: cache: the server acknowledges writes without waiting for replicas");
 
         HactlResult invalid = importOnline("--apply", "--durability", "durable");
         assertThat(invalid.code()).isEqualTo(ExitCode.USAGE);
@@ -197,9 +197,9 @@ class ImportSentinelTest {
                     .contains("IMPORT_ADDRESS_UNSUITABLE redis-7.example:6379: ")
                     .containsPattern("IMPORT_SENTINELS_DISAGREE " + other.address() + ": .*127.0.9.2:6379.*"
                             + sentinel.address() + ".*127.0.9.1:6379")
-                    .containsPattern("IMPORT_SENTINELS_DISAGREE " + third.address() + ": .*doesn't watch this group")
-                    .containsPattern("IMPORT_SENTINELS_DISAGREE 127.0.0.1:1: .*the connection is refused")
-                    .contains("notification-script /etc/tell.sh: nothing runs a script")
+                    .containsPattern("IMPORT_SENTINELS_DISAGREE " + third.address() + ": .*does not monitor this group")
+                    .containsPattern("IMPORT_SENTINELS_DISAGREE 127.0.0.1:1: .*connection refused")
+                    .contains("notification-script /etc/tell.sh: the script is not run")
                     .contains("IMPORT_NO_CANDIDATE alone: ")
                     .contains("down-after-milliseconds 30000: timing profile wan")
                     .contains("redis-cli -h 127.0.0.1 -p 1 SENTINEL REMOVE cache");
@@ -245,11 +245,11 @@ class ImportSentinelTest {
         assertThat(unknown.code()).isEqualTo(ExitCode.NOT_FOUND);
         assertThat(unknown.err())
                 .contains("--group: the Sentinel " + sentinel.address()
-                        + " watches no group 'sesions' (known: cache, carts, sessions)");
+                        + " monitors no group 'sesions' (known: cache, carts, sessions)");
         sentinel.groups.clear();
         HactlResult none = importOffline();
         assertThat(none.code()).isEqualTo(ExitCode.NOT_FOUND);
-        assertThat(none.err()).contains("watches no group");
+        assertThat(none.err()).contains("monitors no group");
     }
 
     @Test
@@ -295,7 +295,7 @@ class ImportSentinelTest {
         String before = Files.readString(file);
         HactlResult again = importOnline("--apply", "--agents", agents.toString());
         assertThat(again.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(again.err()).contains("is there already (must be a directory without it; nothing was written)");
+        assertThat(again.err()).contains("already exists (choose another directory; nothing was written)");
         assertThat(Files.readString(file)).isEqualTo(before);
         // Nothing was announced either.
         assertThat(hactl(Map.of("HA_MASTERS", arbiter.address()), "group", "list")
@@ -337,12 +337,12 @@ class ImportSentinelTest {
                     .singleElement()
                     .asString()
                     .isEqualTo(
-                            "hactl: nobody answers at " + closed
-                                    + ": the connection is refused (must be the address of a Redis Sentinel, whose usual port is 26379)");
+                            "hactl: cannot reach " + closed
+                                    + ": connection refused (must be the address of a Redis Sentinel, whose usual port is 26379)");
         }
         HactlResult unknown = hactl(Map.of(), importArgs("no-such-host.invalid:26379"));
         assertThat(unknown.code()).isEqualTo(ExitCode.UNREACHABLE);
-        assertThat(unknown.err()).contains("nobody answers at no-such-host.invalid:26379: the host name isn't known");
+        assertThat(unknown.err()).contains("cannot reach no-such-host.invalid:26379: unknown host");
     }
 
     @Test
@@ -351,7 +351,7 @@ class ImportSentinelTest {
         HactlResult redis = importOffline();
         assertThat(redis.code()).isEqualTo(ExitCode.USAGE);
         assertThat(redis.err())
-                .contains(sentinel.address() + " isn't a Redis Sentinel but a plain Redis: it answers 'ERR");
+                .contains(sentinel.address() + " is not a Redis Sentinel but a plain Redis: it returned 'ERR");
 
         sentinel.fixedReply = "HTTP/1.1 400 Bad Request\r\n\r\n";
         HactlResult http = importOffline();
@@ -359,13 +359,13 @@ class ImportSentinelTest {
         assertThat(http.err().lines())
                 .singleElement()
                 .asString()
-                .startsWith("hactl: whoever answers isn't a Redis Sentinel at " + sentinel.address());
+                .startsWith("hactl: the server is not a Redis Sentinel at " + sentinel.address());
 
         sentinel.fixedReply = "";
         cache.primary("port", "none");
         HactlResult malformed = importOffline();
         assertThat(malformed.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(malformed.err()).contains("isn't a Redis Sentinel: '127.0.9.1' and 'none' aren't an address");
+        assertThat(malformed.err()).contains("is not a Redis Sentinel: '127.0.9.1' and 'none' are not a valid address");
     }
 
     @Test
@@ -373,7 +373,7 @@ class ImportSentinelTest {
         sentinel.fixedReply = "*1\r\n";
         HactlResult result = importOffline("--timeout", "0.3");
         assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
-        assertThat(result.err()).contains("nobody answers at " + sentinel.address() + ": no answer in time");
+        assertThat(result.err()).contains("cannot reach " + sentinel.address() + ": timed out");
     }
 
     @Test
@@ -381,7 +381,7 @@ class ImportSentinelTest {
         sentinel.password = "secret";
         HactlResult none = importOffline();
         assertThat(none.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(none.err()).contains("wants a login, and none was given").contains("--credentials-file");
+        assertThat(none.err()).contains("requires authentication, and no credentials were given").contains("--credentials-file");
 
         Path file = directory.resolve("sentinel.yaml");
         Files.writeString(file, "user: default\npassword: wrong\n");
@@ -394,7 +394,7 @@ class ImportSentinelTest {
         HactlResult wrongPassword = importOffline("--credentials-file", file.toString());
         assertThat(wrongPassword.code()).isEqualTo(ExitCode.USAGE);
         assertThat(wrongPassword.err())
-                .contains("refuses the login of default: WRONGPASS")
+                .contains("rejected the login of default: WRONGPASS")
                 .doesNotContain("wrong\n");
 
         Files.writeString(file, "user: default\npassword: secret\n");

@@ -70,7 +70,7 @@ class JsonRecordReaderTest {
                 .isEqualTo(new ErrorView("internal-error", "s", null));
         assertThatThrownBy(() -> reader.read(json + "}", ErrorView.class))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("ErrorView lacks the fields [leader]");
+                .hasMessageContaining("ErrorView is missing the fields [leader]");
     }
 
     @Test

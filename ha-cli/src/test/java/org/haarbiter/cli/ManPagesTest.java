@@ -20,10 +20,10 @@ class ManPagesTest {
                         "hactl-master-list");
         assertThat(pages.get("hactl-group-show"))
                 .startsWith(".TH \"HACTL\\-GROUP\\-SHOW\" 1 \"2026-12-18\" \"HA Arbiter 1.2.3\"")
-                .contains("hactl\\-group\\-show \\- Everything of one group: members, positions, permission, DNS\n")
+                .contains("hactl\\-group\\-show \\- Shows one group in detail: members, positions, lease and DNS\n")
                 .contains(".TP\n.B GROUP\nThe group's name.\n")
                 .contains(".TP\n.B \\-\\-positions\n");
-        assertThat(pages.get("hactl")).contains(".B hactl status\n").contains(".SH EXIT STATUS\n.TP\n.B 0\ndone\n");
+        assertThat(pages.get("hactl")).contains(".B hactl status\n").contains(".SH EXIT STATUS\n.TP\n.B 0\nsuccess\n");
     }
 
     @Test

@@ -241,7 +241,7 @@ public final class Simulation {
                         world.count("provisioned-anew-removed");
                         server.provision(primary);
                     }
-                } else if (world.explainJoin(group).startsWith(server.name + " holds ")) {
+                } else if (world.explainJoin(group).startsWith(server.name + " has errant transactions ")) {
                     world.count("rebuilt-stranger");
                     world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "person", "it may go"));
                 }
@@ -259,7 +259,7 @@ public final class Simulation {
                             || server.rebuilding
                             // What a primary's commits wait for isn't in its position, and this one alone could
                             // acknowledge it.
-                            || world.explainJoin(group).startsWith(server.name + " holds "))) {
+                            || world.explainJoin(group).startsWith(server.name + " has errant transactions "))) {
                 world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "person", "it has parted"));
             }
         }

@@ -137,7 +137,7 @@ class EndpointsTest {
         awaitServed(survivors, "a");
         AuditEvent event = lastEvent(survivors.get(0));
         assertThat(event.kind()).isEqualTo("endpoint-health-changed");
-        assertThat(event.message()).contains("c is unhealthy").contains("no clients are sent to it any more");
+        assertThat(event.message()).contains("c is unhealthy").contains("clients are no longer sent to it");
 
         kill("a");
         awaitHealth("a", CheckedEndpoint.Health.UNHEALTHY);

@@ -84,7 +84,7 @@ class HooksTest {
         promote("c");
         arbiter.await("the veto", () -> eventMessages("preparation-aborted").size() == 1);
         assertThat(eventMessages("preparation-aborted").get(0))
-                .contains("a stays primary", "vetoed", "ended with exit code 3", "the backup runs");
+                .contains("a stays primary", "vetoed", "exited with code 3", "the backup runs");
         arbiter.await("the hook after it", () -> lines("after.txt").contains("HA_OUTCOME=aborted"));
         Files.delete(directory.resolve("no"));
         Files.delete(directory.resolve("after.txt"));
@@ -113,7 +113,7 @@ class HooksTest {
                         "ORC_SUCCESSOR_HOST=" + MemoryArbiter.host(3),
                         "ORC_IS_SUCCESSFUL=true");
         arbiter.await("all on record", () -> eventMessages("hook-finished").size() == 4);
-        assertThat(eventMessages("hook-finished").get(3)).contains("ended well", "done");
+        assertThat(eventMessages("hook-finished").get(3)).contains("succeeded after", "done");
     }
 
     @Test
@@ -123,7 +123,7 @@ class HooksTest {
         arbiter.awaitPrimary("a");
         arbiter.await("its end on record", () -> !eventMessages("hook-finished").isEmpty());
         assertThat(eventMessages("hook-finished").get(0))
-                .contains("hasn't ended after 5000 ms and was killed", "waiting");
+                .contains("timed out after 5000 ms and was killed", "waiting");
         assertThat(recentEvents())
                 .extracting(AuditEvent::kind)
                 .containsSubsequence("switch-completed", "hook-finished");

@@ -389,7 +389,7 @@ final class MutantCatalog {
             mutant(
                     "a drained primary needs no permission",
                     agent("FencingPolicy"),
-                    "new Step.Fence(0, \"the permission to write has run out while it is drained\")",
+                    "new Step.Fence(0, \"the lease expired during the drain\")",
                     "null",
                     12_000),
             mutant(

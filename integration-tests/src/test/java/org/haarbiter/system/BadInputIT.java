@@ -111,9 +111,9 @@ class BadInputIT {
             for (SqlServer server : cluster.sqlGroup().servers()) {
                 cluster.agent(server.name()).start();
             }
-            String output = awaitOutput(cluster, "2 members follow nobody", "status");
+            String output = awaitOutput(cluster, "2 members have no replication source", "status");
             assertThat(output).contains(first.name(), other.name());
-            assertThat(awaitOutput(cluster, "2 members follow nobody", "why", TestCluster.GROUP))
+            assertThat(awaitOutput(cluster, "2 members have no replication source", "why", TestCluster.GROUP))
                     .contains(first.name(), other.name());
             assertThat(cluster.api().group(TestCluster.GROUP))
                     .satisfies(g -> assertThat(g.epoch()).isZero());
@@ -174,8 +174,8 @@ class BadInputIT {
         cluster.agent(replica.name()).close();
         cluster.agent(replica.name()).start();
         String[] expected = {replica.name(), "Access denied", "check user and password", "credentials.yaml"};
-        assertThat(awaitOutput(cluster, "can't log in", "status")).contains(replica.name());
-        assertThat(awaitOutput(cluster, "can't log in", "why", TestCluster.GROUP))
+        assertThat(awaitOutput(cluster, "cannot log in", "status")).contains(replica.name());
+        assertThat(awaitOutput(cluster, "cannot log in", "why", TestCluster.GROUP))
                 .contains(expected);
         Files.writeString(file, original);
         cluster.agent(replica.name()).close();
@@ -201,9 +201,9 @@ class BadInputIT {
                 assertThat(connections.size()).isLessThan(100);
             }
             cluster.agent(replica.name()).start();
-            assertThat(awaitOutput(cluster, "turns new connections away", "status"))
+            assertThat(awaitOutput(cluster, "rejects new connections", "status"))
                     .contains(replica.name());
-            assertThat(awaitOutput(cluster, "turns new connections away", "why", TestCluster.GROUP))
+            assertThat(awaitOutput(cluster, "rejects new connections", "why", TestCluster.GROUP))
                     .contains("raise max_connections");
         } finally {
             for (Connection connection : connections) {
@@ -232,7 +232,7 @@ class BadInputIT {
                 .isBetween(1L, TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start));
         CommandOutput result = HactlRunner.capture(cluster, "--masters", "127.0.0.1:17303", "status");
         assertThat(result.exitCode()).isEqualTo(3);
-        assertThat(result.combined()).contains("no master can be reached: 127.0.0.1:17303 refuses connections");
+        assertThat(result.combined()).contains("no master can be reached: 127.0.0.1:17303: connection refused");
         cluster.master("m3").start();
         await("the agent counts three masters", () -> fetch(metrics).contains("ha_agent_masters_connected 3.0"));
     }

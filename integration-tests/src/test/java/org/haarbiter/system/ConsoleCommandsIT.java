@@ -268,10 +268,10 @@ class ConsoleCommandsIT {
         browser.await("the button", () -> browser.isEnabled(".go"));
         browser.assertUsable("a dialog");
         assertThat(submitViaApi("{command: 'fence', group: 'orders', member: 'orders-west', expectedEpoch: 2}"))
-                .contains("it was planned at epoch 2");
+                .contains("the plan was made at epoch 2");
         browser.await(
                 "another's switch",
-                () -> submitViaApi("{command: 'switchover', group: 'orders'}").contains("begins"));
+                () -> submitViaApi("{command: 'switchover', group: 'orders'}").contains("started"));
         browser.await(".dialog", "The group has switched since you opened this");
         assertThat(browser.isEnabled(".go")).isFalse();
         browser.press(Keys.ESCAPE);
@@ -284,7 +284,7 @@ class ConsoleCommandsIT {
         const act = {...%s, actor: 'another', reason: 'meanwhile'};
         return import('/console/answers.js').then(async its => {
           const plan = await (await its.request('/v1/plans', act)).json();
-          return plan.accepted ? (await (await its.request('/v1/commands', act)).json()).sentence : plan.sentence;
+          return plan.accepted ? (await (await its.request('/v1/commands', act)).json()).message : plan.message;
         })""".formatted(commandJson)));
     }
 
@@ -325,7 +325,7 @@ class ConsoleCommandsIT {
         browser.await("h1", "epoch 7");
         server(newPrimary).restart();
         navigate(GROUP_PAGE + "/switches/7");
-        browser.await(".summary", "the process of " + newPrimary + " has ended");
+        browser.await(".summary", "the process of " + newPrimary + " has exited");
         runCommand("ack", "");
         runCommand("note", "");
         browser.await("main td", "the-operator: a test");

@@ -62,7 +62,7 @@ class ConsoleIT {
                 browser.await(".switches", primary.name() + " \u2192 ");
                 browser.click(".switches a");
                 browser.await("h1", primary.name() + " \u2192 ");
-                browser.await(".summary", "the process of " + primary.name() + " has ended");
+                browser.await(".summary", "the process of " + primary.name() + " has exited");
                 browser.click(By.linkText(TestCluster.GROUP));
                 browser.await("tr", "primary\trunning\tyes");
                 verifyDeadMemberShowsInGroupAndSite(browser, cluster, primary.name());
@@ -73,7 +73,7 @@ class ConsoleIT {
                 cluster.recover(TIMEOUT);
                 browser.await("h1", " is well");
                 browser.click("[data-act=switchover]");
-                browser.await(".dialog", "planned switch of group '" + TestCluster.GROUP + "'");
+                browser.await(".dialog", "switchover of group '" + TestCluster.GROUP + "'");
                 browser.type("#reason", "a test of the console");
                 browser.click(".go");
                 browser.click(By.linkText("See how it goes"));
@@ -158,7 +158,7 @@ class ConsoleIT {
             browser.await("main", "1 more may be lost");
             String server = String.valueOf(
                     browser.run(
-                            "window.stays = true; return fetch('/v1/masters?local=true').then(answer => answer.json()).then(its => its.answeredBy)"));
+                            "window.stays = true; return fetch('/v1/masters?local=true').then(answer => answer.json()).then(its => its.respondingMaster)"));
             Objects.requireNonNull(processes.get(server)).kill9();
             browser.await(".masters .unreachable", server);
             browser.await("h1", " leads");

@@ -77,7 +77,7 @@ class ConsoleScreenshots {
             fleet.loseSite("south");
             browser.await(".counts", "problem");
             screenshot(browser, groups + "-burning-at-first");
-            browser.await(".switches", "nothing heard");
+            browser.await(".switches", "no heartbeat");
             browser.await("h1", groups == 1 ? "The group takes" : "All " + groups);
             captureViews(browser, groups + "-burning");
             browser.click(".switches a");

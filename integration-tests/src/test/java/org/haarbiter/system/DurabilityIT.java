@@ -256,7 +256,7 @@ class DurabilityIT {
                 "--reason",
                 "speed");
         assertThat(tooShort.exitCode()).as(tooShort.combined()).isEqualTo(1);
-        assertThat(tooShort.err()).contains("max-lag-millis is 100 (must be at least");
+        assertThat(tooShort.err()).contains("max-lag-millis must be at least", "got 100;");
         setDurability(cluster, "bounded", "--max-lag-millis", "5000");
         cluster.api()
                 .await(

@@ -181,7 +181,7 @@ class ElasticsearchFaultsIT {
             GroupView view = await(
                     testCluster,
                     "tells of the disk",
-                    g -> hasProblem(g, cluster, "flood-stage", "fullest is that of node"));
+                    g -> hasProblem(g, cluster, "flood-stage", "the fullest disk is on node"));
             System.out.println("ELASTICSEARCH: " + view.problems());
             logProgress("a disk was full");
             assertThat(view.epoch()).as("no switch by itself").isEqualTo(epoch);

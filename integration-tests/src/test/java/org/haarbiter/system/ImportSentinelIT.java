@@ -132,7 +132,7 @@ class ImportSentinelIT {
                 CommandOutput result = HactlRunner.capture(
                         cluster, "import", "sentinel", sentinel(1).toString());
                 assertThat(result.exitCode()).isEqualTo(5);
-                assertThat(result.err()).contains("watches no group");
+                assertThat(result.err()).contains("monitors no group");
             } finally {
                 for (ChildProcess agent : agents.values()) {
                     agent.close();
@@ -156,7 +156,7 @@ class ImportSentinelIT {
                 .contains("Group " + CACHE + ": primary " + server(1))
                 .doesNotContain("PROBLEMS")
                 .contains("timing profile normal")
-                .contains("quorum 2: nothing")
+                .contains("quorum 2: no equivalent")
                 .contains("Nothing was changed.");
         assertThat(cluster.api().group(CACHE)).isNull();
         List<MatchResult> removals = REMOVAL.matcher(result.out()).results().toList();
@@ -179,15 +179,15 @@ class ImportSentinelIT {
                 "--priority",
                 "3");
         assertThat(result.exitCode()).as(result.combined()).isZero();
-        assertThat(result.out()).contains("applied: group '" + CACHE + "' is adopted, available, priority 3, once");
+        assertThat(result.out()).contains("applied: group '" + CACHE + "' will be adopted, available, priority 3, once");
         String missing = server(1) + ", " + server(2) + ", " + server(3);
         CommandOutput show = HactlRunner.capture(cluster, "group", "show", CACHE);
         System.out.println(show.combined());
         assertThat(show.out()).contains("Missing agents:  " + missing);
         assertThat(HactlRunner.capture(cluster, "status").out())
-                .contains("nothing is heard of the agents of " + server(1));
+                .contains("no agent reports for the registered servers " + server(1));
         assertThat(HactlRunner.capture(cluster, "group", "list").out())
-                .contains("nothing is heard of the agents of " + missing);
+                .contains("no heartbeat was received from the agents of " + missing);
     }
 
     /** The agent as hactl wrote its settings; only what it can't know is put in. */
@@ -231,7 +231,7 @@ class ImportSentinelIT {
         assertThat(waiting.problems().get(0))
                 .returns(ProblemCode.GROUP_NOT_ADOPTED, Problem::code)
                 .asString()
-                .contains("nothing is heard of the agents of " + last.address());
+                .contains("no agent reports for the registered servers " + last.address());
 
         agentOf(agents, last).start();
         GroupView adopted = cluster.api()
@@ -320,7 +320,7 @@ class ImportSentinelIT {
             CommandOutput noLogin = hactlWithoutMasters(
                     "import", "sentinel", authSentinel.address().toString());
             assertThat(noLogin.exitCode()).isEqualTo(2);
-            assertThat(noLogin.err()).contains(authSentinel.address() + " wants a login, and none was given");
+            assertThat(noLogin.err()).contains(authSentinel.address() + " requires authentication, and no credentials were given");
             Path wrongCredentials = writeCredentials(workDir.resolve("wrong.yaml"), "default", "guess");
             CommandOutput rejected = hactlWithoutMasters(
                     "import",
@@ -330,7 +330,7 @@ class ImportSentinelIT {
                     wrongCredentials.toString());
             assertThat(rejected.exitCode()).isEqualTo(2);
             assertThat(rejected.err())
-                    .contains("refuses the login of default: WRONGPASS")
+                    .contains("rejected the login of default: WRONGPASS")
                     .doesNotContain("guess");
             Path rightCredentials = writeCredentials(workDir.resolve("right.yaml"), "default", "secret");
             CommandOutput accepted = hactlWithoutMasters(
@@ -346,7 +346,7 @@ class ImportSentinelIT {
             CommandOutput plainRedis = hactlWithoutMasters(
                     "import", "sentinel", server(1).toString(), "--credentials-file", rootCredentials.toString());
             assertThat(plainRedis.exitCode()).isEqualTo(2);
-            assertThat(plainRedis.err()).contains(server(1) + " isn't a Redis Sentinel but a plain Redis");
+            assertThat(plainRedis.err()).contains(server(1) + " is not a Redis Sentinel but a plain Redis");
             CommandOutput unreachable = hactlWithoutMasters("import", "sentinel", "127.0.62.99:" + PORT);
             assertThat(unreachable.exitCode()).isEqualTo(3);
             assertThat(Stream.of(noLogin, rejected, plainRedis, unreachable)

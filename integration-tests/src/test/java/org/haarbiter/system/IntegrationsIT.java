@@ -154,9 +154,9 @@ class IntegrationsIT {
                 .contains("type: 'MX' (must be one of");
         awaitNoDifference(cluster);
         assertThat(HactlRunner.capture(cluster, "dns").out())
-                .contains("kept by embedded ")
+                .contains("managed by embedded ")
                 .contains("mail")
-                .contains("by hand");
+                .contains("static");
     }
 
     /** Who asks a master from this machine is near to the south; BIND's copy says the usual, and so do masters to each other. */
@@ -224,7 +224,7 @@ class IntegrationsIT {
             awaitOnAllServers(cluster, name, "A", shopAddress(1), shopAddress(3));
             assertHactlPrints(
                     cluster,
-                    "a is drained; 'shop' leads to ",
+                    "a is drained; 'shop' resolves to ",
                     "endpoint",
                     "drain",
                     "shop",
@@ -238,13 +238,13 @@ class IntegrationsIT {
             servers.put(shopAddress(2), serve(shopAddress(2), port));
             awaitOnAllServers(cluster, name, "A", shopAddress(2));
             assertHactlPrints(
-                    cluster, "a is left to the checks again", "endpoint", "undrain", "shop", "a", "--reason", "done");
+                    cluster, "a is controlled by health checks again", "endpoint", "undrain", "shop", "a", "--reason", "done");
             awaitOnAllServers(cluster, name, "A", shopAddress(1), shopAddress(2));
             assertThat(HactlRunner.capture(cluster, "log", "shop").out())
-                    .contains("b is unhealthy", "no clients are sent to it any more", "new kernel");
+                    .contains("b is unhealthy", "clients are no longer sent to it", "new kernel");
             assertThat(HactlRunner.capture(cluster, "dns", "set", "shop", "A", "10.0.0.9", "--reason", "no")
                             .combined())
-                    .contains("the name 'shop' is that of group 'shop'");
+                    .contains("the name 'shop' is used by group 'shop'");
 
             assertHactlPrints(cluster, "removed", "endpoint", "remove", "shop", "--reason", "closed");
             awaitOnAllServers(cluster, name, "A");

@@ -47,12 +47,12 @@ class MemberIT {
             CommandOutput result = load.get();
             System.out.println("MEMBER: " + result.combined().strip());
             assertThat(result.exitCode()).as(result.combined()).isZero();
-            assertThat(result.out()).contains(" 0 older than it had asked for").doesNotContain(" 0.0 % of them");
+            assertThat(result.out()).contains(" 0 older than the required version").doesNotContain(" 0.0 % of them");
             CommandOutput verdict = fleet.runCommand("verify", "--wait", "120", "--ledger", ledger);
             System.out.println("MEMBER: " + verdict.combined().strip());
             assertThat(verdict.exitCode()).as(verdict.combined()).isZero();
             assertThat(verdict.out())
-                    .contains(" 0 lost, ", " 0 with two members; ", "all settled; 0 stale in copies; group members")
+                    .contains(" 0 lost, ", " 0 with two members; ", "all settled; 0 stale in derived stores; longest gap: group members")
                     .doesNotStartWith("0 bindings acknowledged");
             assertThat(get(fleet, "/members?platform=p1")).contains("\"platform\":\"p1\"");
             assertThat(get(fleet, "/members?platform=")).contains("must be ?platform=PLATFORM");
@@ -70,11 +70,11 @@ class MemberIT {
         assertThat(request(fleet, "PUT", "/members/" + first + "/accounts/it/anna", "it-key-1"))
                 .contains("\"version\":2");
         assertThat(request(fleet, "PUT", "/members/" + second + "/accounts/it/anna", "it-key-1"))
-                .contains("used up");
+                .contains("was already used");
         assertThat(request(fleet, "PUT", "/members/" + first + "/accounts/other/berta", "it-key-1"))
-                .contains("used up");
+                .contains("was already used");
         assertThat(get(fleet, "/accounts/it/anna")).contains(first);
-        assertThat(get(fleet, "/accounts/other/berta")).contains("nobody has");
+        assertThat(get(fleet, "/accounts/other/berta")).contains("no member has");
     }
 
     private static String newMember(MemberFleet fleet, String key) throws Exception {
@@ -124,8 +124,8 @@ class MemberIT {
         assertThat(verdict.exitCode()).as(verdict.combined()).isEqualTo(1);
         assertThat(verdict.out())
                 .contains(" " + corrupted + " accounts not settled")
-                .doesNotContain(" 0 stale in copies");
+                .doesNotContain(" 0 stale in derived stores");
         assertThat(fleet.runCommand("audit", "--repair", "--wait", "0").out())
-                .contains(corrupted + " accounts found, 0 left as they are");
+                .contains(corrupted + " accounts found, 0 unresolved");
     }
 }

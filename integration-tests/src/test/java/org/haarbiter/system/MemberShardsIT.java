@@ -198,7 +198,7 @@ class MemberShardsIT {
         assertThat(report.find())
                 .extracting(AnomalyReport.Anomaly::message)
                 .containsExactlyInAnyOrder(
-                        "3 members have given up wanders:dora within 30 days", "member 101 has more than 10 accounts");
+                        "3 members have unbound wanders:dora within 30 days", "member 101 has more than 10 accounts");
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
                 "UPDATE {}.former_member SET at=at - INTERVAL 31 DAY WHERE member_id=100");
@@ -269,20 +269,20 @@ class MemberShardsIT {
                 List.of(ledgerEntry(0, true, 1, ANNA, "ok", 2)),
                 " 1 lost",
                 List.of(valid, ledgerEntry(10, false, 2, BERTA, "ok", 3)),
-                " 1 back",
+                " 1 resurrected",
                 List.of(ledgerEntry(0, true, 2, BERTA, "rejected", 0)),
-                " 1 bound that were refused",
+                " 1 rejected but bound",
                 List.of(ledgerEntry(0, true, 2, BERTA, "ok", 9)),
-                " 1 members whose version went back",
+                " 1 members with a version regression",
                 List.of(ledgerEntry(0, true, 1, ANNA, "ok", 3), ledgerEntry(10, false, 1, ANNA, "ok", 2)),
-                " 1 members whose version went back",
+                " 1 members with a version regression",
                 // Two were lost, and their removal found nothing to do.
                 List.of(
                         ledgerEntry(0, true, 1, ANNA, "ok", 2),
                         ledgerEntry(10, false, 1, ANNA, "ok", 3),
                         ledgerEntry(20, true, 1, BERTA, "ok", 3),
                         ledgerEntry(30, false, 1, BERTA, "ok", 3)),
-                " 1 members whose version went back");
+                " 1 members with a version regression");
         for (Map.Entry<List<LedgerEntry>, String> ledger : ledgers.entrySet()) {
             LedgerChecker verdict =
                     LedgerChecker.check(ledger.getKey(), settings.shards(), shards, audit, Duration.ZERO);
@@ -308,7 +308,7 @@ class MemberShardsIT {
         MemberSettings other = MemberSettings.read(file);
         assertThatThrownBy(() -> register(new ShardStore(other, TIMEOUT_MILLIS))
                         .check(other.shards().shards().get(0)))
-                .hasMessageContaining("buckets 0-511 by the settings (must be buckets 0-1023");
+                .hasMessageContaining("buckets 0-511 in the settings (must be buckets 0-1023");
     }
 
     /** Nobody waits for a group that is known to be away, so the service itself must find out when it is back. */

@@ -85,7 +85,7 @@ class MultiClusterIT {
                 // Called off, and begun again.
                 assertThat(hactl(0, "group", "forget", TestCluster.GROUP, "--cluster", "east", "--reason", "not today")
                                 .out())
-                        .contains("is called off: it is left to cluster west");
+                        .contains("is cancelled: it remains managed by cluster west");
                 hactl(6, MOVE);
                 setMasters(cluster, cluster.agentListenerAddresses().get(0) + "\", \"" + EAST_AGENTS);
                 east.await(
@@ -106,10 +106,10 @@ class MultiClusterIT {
                                         "--reason",
                                         "too early")
                                 .err())
-                        .contains("cluster west keeps it");
+                        .contains("it is managed by cluster west");
 
                 assertThat(hactl(0, MOVE).out())
-                        .contains("Cluster east keeps group members: primary " + primary.name() + ", epoch 3");
+                        .contains("Cluster east manages group members: primary " + primary.name() + ", epoch 3");
                 assertThat(hactl(0, "group", "show", TestCluster.GROUP, "-o", "json")
                                 .out())
                         .contains("\"priority\":1", "\"name\":\"reports\"");
@@ -173,7 +173,7 @@ class MultiClusterIT {
                                 new AdminCommand.ReleaseGroup(TestCluster.GROUP, "west", view.epoch(), "ann", "back"))))
                 .allMatch(CommandResult::accepted);
         load.awaitAcknowledged(load.history().ids().size() + (LEASE_SECONDS + 2) * WRITES, TIMEOUT);
-        assertThat(hactl(0, moveBack).out()).contains("Cluster west keeps group members");
+        assertThat(hactl(0, moveBack).out()).contains("Cluster west manages group members");
     }
 
     private void verifyOtherConsoleShowsGroup() throws Exception {

@@ -125,17 +125,17 @@ class OperationsIT {
         long epoch = epoch(cluster);
         assertError(cluster, 5, "no member 'nobody' in group", "promote", GROUP, "nobody", reason);
         assertError(cluster, 5, "no member 'nobody' in group", "demote", GROUP, "nobody", reason);
-        assertError(cluster, 1, "is the primary of group", "promote", GROUP, primary.name(), reason);
-        assertError(cluster, 1, "isn't the primary of group", "demote", GROUP, other, reason);
+        assertError(cluster, 1, "is already the primary of group", "promote", GROUP, primary.name(), reason);
+        assertError(cluster, 1, "is not the primary of group", "demote", GROUP, other, reason);
         assertError(cluster, 5, "no member 'nobody' in group", "switchover", GROUP, "--to", "nobody", reason);
-        assertError(cluster, 1, "is the primary of group", "switchover", GROUP, "--to", primary.name(), reason);
-        assertError(cluster, 1, "isn't paused", "resume", GROUP, reason);
+        assertError(cluster, 1, "is already the primary of group", "switchover", GROUP, "--to", primary.name(), reason);
+        assertError(cluster, 1, "is not paused", "resume", GROUP, reason);
         assertError(cluster, 5, "nothing", "promote", "nothing", other, reason);
         assertError(cluster, 5, "nothing", "demote", "nothing", other, reason);
         assertError(cluster, 5, "nothing", "pause", "nothing", reason);
         assertError(cluster, 5, "nothing", "why", "nothing");
         assertError(cluster, 5, "nothing", "group", "show", "nothing");
-        assertError(cluster, 2, "must say why", "promote", GROUP, other, "--reason", " ");
+        assertError(cluster, 2, "must give a reason", "promote", GROUP, other, "--reason", " ");
         assertError(cluster, 2, "--wait-limit", "promote", GROUP, other, reason, "--wait-limit", "0");
         assertError(cluster, 2, "add --yes", "promote", GROUP, other, reason, "--accept-data-loss");
         assertError(cluster, 2, "--masters", "--masters", "127.0.0.1", "status");
@@ -190,7 +190,7 @@ class OperationsIT {
     void preflightCheckPasses() throws Exception {
         assertThat(hactl(cluster, "check", GROUP).out()).contains(replica(recover(cluster)));
         String replica = replica(recover(cluster));
-        assertThat(runPreflightCheck(replica)).contains("ok    server: its agent runs");
+        assertThat(runPreflightCheck(replica)).contains("ok    server: its agent is running");
         ChildProcess agent = cluster.agent(replica);
         agent.kill9();
         assertThat(runPreflightCheck(replica)).contains("ok    server, version ");
@@ -212,9 +212,9 @@ class OperationsIT {
         Path planFile = workDir.resolve("plan.yaml");
         Files.writeString(planFile, hactlOk(cluster, "plan", GROUP, "-o", "yaml"));
         String before = recover(cluster).primary();
-        assertThat(hactlOk(cluster, "apply", planFile.toString(), REASON)).contains("takes writes under epoch");
+        assertThat(hactlOk(cluster, "apply", planFile.toString(), REASON)).contains("is writable at epoch");
         assertThat(recover(cluster).primary()).isNotEqualTo(before);
-        assertRejected(cluster, "it was planned at epoch", "apply", planFile.toString(), REASON);
+        assertRejected(cluster, "the plan was made at epoch", "apply", planFile.toString(), REASON);
     }
 
     @Test
@@ -232,7 +232,7 @@ class OperationsIT {
     void downtimeAndFenceTakeReplicaOutOfService() throws Exception {
         String replica = replica(recover(cluster));
         assertThat(hactlOk(cluster, "downtime", GROUP, replica, "--for", "10m", REASON))
-                .contains("is under maintenance");
+                .contains("is in downtime");
         DatabaseServer server = cluster.database(replica);
         server.kill9();
         cluster.api()
@@ -338,7 +338,7 @@ class OperationsIT {
         CompletableFuture<Void> supervisor = CompletableFuture.runAsync(() -> supervise(victim));
         assertThat(hactlOk(cluster, "drill", GROUP, "--kill", "--yes", REASON)).contains("lossless", "drill passed");
         supervisor.join();
-        assertThat(hactlOk(cluster, "why", GROUP)).contains("last proved", "took over from " + victim.name());
+        assertThat(hactlOk(cluster, "why", GROUP)).contains("last successful switch", "took over from " + victim.name());
     }
 
     /** Starts the server again once it has ended, as its service would. */
@@ -375,8 +375,8 @@ class OperationsIT {
                 .contains("completed")
                 .doesNotContain("failover ");
         assertThat(hactlOk(cluster, "log", GROUP, "--kind", "drill-started")).contains("for a drill");
-        assertThat(hactlOk(cluster, "log", GROUP, "--limit", "1")).contains("ended well after", ": the proxy knows");
-        assertThat(hactlOk(cluster, "group", "history", GROUP)).contains("till now", "failover", "switchover");
+        assertThat(hactlOk(cluster, "log", GROUP, "--limit", "1")).contains("succeeded after", ": the proxy knows");
+        assertThat(hactlOk(cluster, "group", "history", GROUP)).contains(" so far", "failover", "switchover");
         assertThat(hactlOk(cluster, "report", "--since", "1h")).contains(GROUP);
         assertThat(Files.readAllLines(hookLog))
                 .as("what the hooks were told")
@@ -603,10 +603,10 @@ class OperationsIT {
                 .findFirst()
                 .orElseThrow();
         String[] remove = {"member", "remove", GROUP, retired.name(), "--yes", "--reason", "its host is gone"};
-        assertError(cluster, 1, "the agent of " + retired.name() + " reports", remove);
+        assertError(cluster, 1, "the agent of " + retired.name() + " still reports", remove);
         cluster.agent(retired.name()).terminate();
         retired.terminate();
-        assertThat(retryUntilAccepted(cluster, remove).out()).contains(retired.name() + " is no member of group");
+        assertThat(retryUntilAccepted(cluster, remove).out()).contains(retired.name() + " is no longer a member of group");
         // Not that the rest is whole: a failover by hand may have left a write on the old primary that nobody
         // acknowledged.
         cluster.api()
@@ -625,12 +625,12 @@ class OperationsIT {
     @Order(21)
     void decommissionedGroupIsDeleted() throws Exception {
         String[] forget = {"group", "forget", GROUP, "--yes", "--reason", "its hosts are gone"};
-        assertError(cluster, 1, "report, and would bring it back at once", forget);
+        assertError(cluster, 1, "still report and would add it again immediately", forget);
         for (SqlServer server : cluster.sqlGroup().servers()) {
             cluster.agent(server.name()).terminate();
             server.terminate();
         }
-        assertThat(retryUntilAccepted(cluster, forget).out()).contains("is forgotten");
+        assertThat(retryUntilAccepted(cluster, forget).out()).contains("is deleted");
         assertThat(hactl(cluster, "group", "list").out()).doesNotContain(GROUP);
         awaitAddresses(cluster, cluster.writeName(), List.of());
         awaitAddresses(cluster, cluster.readName(), List.of());
@@ -704,9 +704,9 @@ class OperationsIT {
         assertThat(result.err()).isEmpty();
         assertThat(result.out())
                 .contains(
-                        "planned switch of group '" + GROUP + "' from " + oldPrimary.name(),
-                        newPrimary.name() + " takes writes under epoch " + epoch(cluster),
-                        "every DNS server shows it");
+                        "switchover of group '" + GROUP + "' from " + oldPrimary.name(),
+                        newPrimary.name() + " is writable at epoch " + epoch(cluster),
+                        "all DNS servers are updated");
         assertThat(cluster.dns().lookUp(cluster.writeName()))
                 .hasValue(newPrimary.address().host());
         GroupView group = cluster.api()

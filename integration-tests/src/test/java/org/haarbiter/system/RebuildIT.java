@@ -83,7 +83,7 @@ class RebuildIT {
                 System.out.printf(
                         "%s: rebuilt after %.1f s%n%s", engine, (System.nanoTime() - start) / 1e9, result.combined());
                 assertThat(result.exitCode()).as(result.combined()).isZero();
-                assertThat(result.out()).contains(oldPrimary.name() + " follows " + newPrimary.name());
+                assertThat(result.out()).contains(oldPrimary.name() + " replicates from " + newPrimary.name());
                 cluster.recover(TIMEOUT);
                 load.awaitAcknowledged(load.history().ids().size() + 200, TIMEOUT);
             }

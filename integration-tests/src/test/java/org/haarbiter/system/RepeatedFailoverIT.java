@@ -41,7 +41,7 @@ class RepeatedFailoverIT {
                 earlyAck = ack(cluster);
             }
             assertThat(earlyAck.exitCode()).isEqualTo(1);
-            assertThat(earlyAck.combined()).contains("no failover that isn't acknowledged");
+            assertThat(earlyAck.combined()).contains("no unacknowledged failover");
 
             SqlServer firstPrimary = cluster.awaitSteady(TIMEOUT);
             firstPrimary.kill9();

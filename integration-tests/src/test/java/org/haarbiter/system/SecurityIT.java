@@ -95,7 +95,7 @@ class SecurityIT {
             // What is refused while the group isn't whole is asked for again.
             awaitOutput(
                     tokenArgs(),
-                    out -> out.contains("takes writes under epoch"),
+                    out -> out.contains("is writable at epoch"),
                     "switchover",
                     "members",
                     "--to",
@@ -103,7 +103,7 @@ class SecurityIT {
                     "--reason",
                     "rehearsal");
             String log = hactl(operatorArgs("wendy"), "log").out();
-            assertThat(log).containsPattern("switchover +redis-1 +redis-2 +completed .* ci \\(says ");
+            assertThat(log).containsPattern("switchover +redis-1 +redis-2 +completed .* ci \\(claims ");
 
             verifyPreflightCheck();
             verifyForgedAddressIsRejected(servers.servers().get(0), processes);
@@ -129,7 +129,7 @@ class SecurityIT {
                         .replace("member: redis-1", "member: foreign")
                         .replace("agent-members-redis-1", "agent-members-foreign"));
         assertThat(runPreflightCheck(foreign))
-                .contains("NOT   master " + HOST + ":14201")
+                .contains("FAIL  master " + HOST + ":14201")
                 .contains("TLS_CERTIFICATE_REJECTED", "must name a master: ha-arbiter://staging/master/");
     }
 
@@ -154,7 +154,7 @@ class SecurityIT {
         processes.put("thief", attacker);
         attacker.start();
         for (int i = 1; i <= MASTERS; i++) {
-            awaitLog("m" + i, "says that its server is at " + forgedAddress + ", and it was at " + replica.address());
+            awaitLog("m" + i, "reports the server address " + forgedAddress + " instead of " + replica.address());
         }
         assertThat(hactl(operatorArgs("wendy"), "group", "show", "members", "-o", "json")
                         .out())

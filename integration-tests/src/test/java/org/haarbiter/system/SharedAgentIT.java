@@ -40,14 +40,14 @@ class SharedAgentIT {
                     new ProcessBuilder(TestCluster.launcher("ha-agent"), "--config", directory.toString(), "--check"));
             assertThat(result.exitCode()).isEqualTo(2);
             assertThat(result.combined())
-                    .contains("b-3.yaml: no mistakes", "broken.yaml", "twin.yaml: address: ", "is a-1.yaml's already");
+                    .contains("b-3.yaml: no errors", "broken.yaml", "twin.yaml: address: ", "is already used by a-1.yaml");
 
             systemd.start();
             cluster.api().awaitRecovered("a", MEMBERS, TIMEOUT);
             cluster.api().awaitRecovered("b", MEMBERS, TIMEOUT);
             assertThat(log)
                     .content()
-                    .contains("broken.yaml isn't taken, and no agent is started for it", "[a-1] agent of member a-1");
+                    .contains("broken.yaml was rejected, and no agent is started for it", "[a-1] agent of member a-1");
 
             Files.delete(directory.resolve("broken.yaml"));
             Files.delete(directory.resolve("twin.yaml"));
@@ -60,7 +60,7 @@ class SharedAgentIT {
                             "agent-address: .*", "agent-address: \"" + a.get(1).address() + "\""));
             systemd.reload();
             cluster.api().awaitRecovered("c", MEMBERS, TIMEOUT);
-            awaitLogged(log, "[a-2] the agent goes back to the settings that it had before");
+            awaitLogged(log, "[a-2] reverting the agent to its previous settings");
             Files.writeString(directory.resolve("a-2.yaml"), original);
             cluster.api().awaitRecovered("a", MEMBERS, TIMEOUT);
             assertThat(Files.readString(log).lines().filter(line -> line.contains("agent of member a-1 of")))
@@ -91,7 +91,7 @@ class SharedAgentIT {
             systemd.freeze();
             // Two of its servers are gone, and of those it can't be sure.
             systemd.await("hook watchdog 1");
-            assertThat(Files.readString(log).lines().filter(line -> line.contains("] the server is fenced, after")))
+            assertThat(Files.readString(log).lines().filter(line -> line.contains("] the stop hook fenced the server in")))
                     .as("primaries that the hook fenced")
                     .hasSizeGreaterThanOrEqualTo(3);
             systemd.await("ready");

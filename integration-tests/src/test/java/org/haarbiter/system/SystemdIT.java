@@ -50,7 +50,7 @@ class SystemdIT {
             try {
                 host.runChecked("export LEASE_MILLIS=" + LEASE_MILLIS + "\n" + script("set-up.sh"));
                 assertThat(host.runChecked("hactl --masters 127.0.0.1:7301 why members"))
-                        .contains("not lossless, and guarded");
+                        .contains("not lossless, but fenced in time");
                 client = host.command(script("write.sh"))
                         .redirectOutput(writes.toFile())
                         .start();
@@ -77,7 +77,7 @@ class SystemdIT {
                             .isLessThan(LEASE_MILLIS);
                 }
                 assertThat(host.runChecked("journalctl -u ha-agent@db1 --output=cat"))
-                        .contains("result signal", "Watchdog timeout", "result watchdog", "the server is fenced");
+                        .contains("result signal", "Watchdog timeout", "result watchdog", "the stop hook fenced the server");
             } finally {
                 if (client != null) {
                     client.destroyForcibly();
@@ -160,7 +160,7 @@ class SystemdIT {
                 // An agent that opened its server less than a lease ago would fence it before it stops.
                 load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
                 assertThat(agentLossProtection(cluster))
-                        .contains("not guarded in time", "no service manager fences it");
+                        .contains("not fenced in time", "no service manager fences it");
                 verifyUpgradeFailsNoWrite(cluster, load, systemd, primary);
                 verifyHungAgentFencesServer(cluster, load, systemd, primary);
             }
@@ -200,14 +200,14 @@ class SystemdIT {
                         TestCluster.GROUP,
                         "is guarded",
                         TIMEOUT,
-                        g -> g.guarantees().agentLossProtection().startsWith("not lossless, and guarded"));
+                        g -> g.guarantees().agentLossProtection().startsWith("not lossless, but fenced in time"));
         String fenceMessage = "the service manager fences it within "
                 + (systemd.watchdogTimeout().toMillis() + 1_000) + " ms";
         assertThat(group.guarantees().agentLossProtection())
-                .contains(fenceMessage + " of its agent's last sign of life, before its")
-                .contains("less so of ");
+                .contains(fenceMessage + " of its agent's last watchdog ping, before its")
+                .contains("protection is weaker on ");
         assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP).out())
-                .contains("agent lost: not lossless, and guarded: " + fenceMessage);
+                .contains("agent lost: not lossless, but fenced in time: " + fenceMessage);
 
         long stoppedAt = System.nanoTime();
         systemd.stop();

@@ -104,9 +104,9 @@ class PowerDnsApiIT extends DnsProviderContract {
     @CsvSource(
             delimiter = '|',
             value = {
-                "db.test    | localhost | wrong          | answered 401.*check api-key-file",
-                "other.test | localhost | only-for-tests | answered 404.*it has no zone other\\.test\\. on server localhost",
-                "db.test    | elsewhere | only-for-tests | answered 404.*on server elsewhere",
+                "db.test    | localhost | wrong          | returned 401.*check api-key-file",
+                "other.test | localhost | only-for-tests | returned 404.*it has no zone other\\.test\\. on server localhost",
+                "db.test    | elsewhere | only-for-tests | returned 404.*on server elsewhere",
             })
     void rejectionIncludesRemedy(String zone, String serverId, String apiKey, String pattern) {
         try (PowerDnsApiProvider misconfigured = provider(zone, serverId, apiKey, List.of(servers.primary()))) {
@@ -175,7 +175,7 @@ class PowerDnsApiIT extends DnsProviderContract {
         try {
             PublishOutcome outcome = first.publish(desired(7, "10.0.0.7"), Duration.ofMillis(300));
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-            assertThat(outcome.detail()).contains("no answer to GET");
+            assertThat(outcome.detail()).contains("no response to GET");
         } finally {
             DnsServers.signal(servers.primaryProcess(), "CONT");
         }

@@ -213,7 +213,7 @@ class PowerDnsApiProviderTest {
         try (PowerDnsApiProvider provider = provider(api, null)) {
             PublishOutcome outcome = provider.publish(epochOnly, TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-            assertThat(outcome.detail()).contains("secondaries couldn't be told", "answered 500 (no backend)");
+            assertThat(outcome.detail()).contains("secondaries could not be notified", "returned 500 (no backend)");
             assertThat(provider.publish(epochOnly, TIMEOUT).result()).isEqualTo(Result.PUBLISHED);
         }
         assertThat(notifications).hasSize(2);
@@ -230,12 +230,12 @@ class PowerDnsApiProviderTest {
         try (PowerDnsApiProvider provider = provider(api, null)) {
             PublishOutcome outcome = provider.publish(DESIRED, TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-            assertThat(outcome.detail()).contains("answered 500 (Internal Server Error)", "may yet be applied");
+            assertThat(outcome.detail()).contains("returned 500 (Internal Server Error)", "may still be applied");
         }
         try (PowerDnsApiProvider unreachable = provider(CLOSED_PORT, null)) {
             PublishOutcome outcome = unreachable.publish(DESIRED, TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-            assertThat(outcome.detail()).contains("nobody answers at this port");
+            assertThat(outcome.detail()).contains("cannot connect: start PowerDNS");
         }
     }
 
@@ -261,7 +261,7 @@ class PowerDnsApiProviderTest {
         try (PowerDnsApiProvider provider = provider(api, untrusted.ca())) {
             PublishOutcome outcome = provider.publish(DESIRED, TIMEOUT);
             assertThat(outcome.result()).isEqualTo(Result.REJECTED);
-            assertThat(outcome.detail()).contains("must be issued by ca-file");
+            assertThat(outcome.detail()).contains("must be issued by a CA in ca-file");
         }
         assertThat(requests).as("the key went to nobody").isEmpty();
     }
@@ -274,7 +274,7 @@ class PowerDnsApiProviderTest {
                 .hasMessageContaining("zone: 'a..b.'")
                 .hasMessageContaining("api-server: ns1.example (must be an IPv4 or IPv6 address")
                 .hasMessageContaining("api-server-id: 'a/b'")
-                .hasMessageContaining("api-key-file: its text (must be one word")
+                .hasMessageContaining("api-key-file: invalid content (must be PowerDNS' api-key")
                 .hasMessageContaining("authoritative-servers: empty")
                 .hasMessageNotContaining("two words");
         assertThat(new PowerDnsApiSettings("db.test", CLOSED_PORT, "localhost", null, "geheim", List.of(CLOSED_PORT))

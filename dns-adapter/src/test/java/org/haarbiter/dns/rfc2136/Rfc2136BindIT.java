@@ -47,10 +47,10 @@ class Rfc2136BindIT extends Rfc2136ServersContract {
     @Override
     protected String expectedMessage(Misconfiguration misconfiguration) {
         return switch (misconfiguration) {
-            case UNKNOWN_KEY -> "doesn't know key k9\\. with hmac-sha256,.*\\(BADKEY\\)";
-            case WRONG_SECRET -> "another secret for key k1\\. \\(BADSIG\\)";
+            case UNKNOWN_KEY -> "does not know key k9\\. with hmac-sha256,.*\\(BADKEY\\)";
+            case WRONG_SECRET -> "a different secret for key k1\\. \\(BADSIG\\)";
             case UNAUTHORIZED_KEY ->
-                "REFUSED to key k2\\.: allow it to change A, AAAA and TXT records of db\\.test\\."
+                "REFUSED for key k2\\.: allow it to change A, AAAA and TXT records of db\\.test\\."
                         + " \\(BIND: update-policy \\{ grant k2 zonesub A AAAA TXT; \\}; PowerDNS";
             case ZONE_WITHOUT_UPDATES -> "records of closed\\.test\\.";
             case ZONE_NOT_SERVED -> "REFUSED";
@@ -70,7 +70,7 @@ class Rfc2136BindIT extends Rfc2136ServersContract {
                                 List.of(new AddressName("a_" + group(), List.of("10.0.0.1"), 1))),
                         TIMEOUT);
         assertThat(outcome.result()).isEqualTo(Result.REJECTED);
-        assertThat(outcome.detail()).contains("hold no underscore");
+        assertThat(outcome.detail()).contains("contain no underscore");
         assertThat(epochTexts(epochName())).isEmpty();
     }
 
@@ -89,7 +89,7 @@ class Rfc2136BindIT extends Rfc2136ServersContract {
                     .as(outcomes.get(i).detail())
                     .isEqualTo(i == 13 ? Result.REJECTED : Result.PUBLISHED);
         }
-        assertThat(outcomes.get(13).detail()).contains("hold no underscore");
+        assertThat(outcomes.get(13).detail()).contains("contain no underscore");
     }
 
     @Test

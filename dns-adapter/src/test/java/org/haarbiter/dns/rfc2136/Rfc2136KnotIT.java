@@ -34,14 +34,14 @@ class Rfc2136KnotIT extends Rfc2136ServersContract {
     protected String expectedMessage(Misconfiguration misconfiguration) {
         return switch (misconfiguration) {
             case UNKNOWN_KEY ->
-                "doesn't know key k9\\. with hmac-sha256, or allows it nothing in zone db\\.test\\. \\(BADKEY\\)";
-            case WRONG_SECRET -> "another secret for key k1\\. \\(BADSIG\\)";
+                "does not know key k9\\. with hmac-sha256, or denies it access to zone db\\.test\\. \\(BADKEY\\)";
+            case WRONG_SECRET -> "a different secret for key k1\\. \\(BADSIG\\)";
             // Knot has one answer for a key that it doesn't know and one that no acl of the zone names.
             case UNAUTHORIZED_KEY ->
-                "or allows it nothing in zone db\\.test\\. \\(BADKEY\\).*Knot:.*action \\[update, query\\]";
-            case ZONE_WITHOUT_UPDATES -> "or allows it nothing in zone closed\\.test\\.";
-            case ZONE_NOT_SERVED -> "REFUSED, unsigned: check .* and that it serves zone other\\.test\\.";
-            case SENT_TO_SECONDARY -> "and the zone, on its primary, an acl";
+                "or denies it access to zone db\\.test\\. \\(BADKEY\\).*Knot:.*action \\[update, query\\]";
+            case ZONE_WITHOUT_UPDATES -> "or denies it access to zone closed\\.test\\.";
+            case ZONE_NOT_SERVED -> "unsigned REFUSED: check .* and that it serves zone other\\.test\\.";
+            case SENT_TO_SECONDARY -> "also give the zone, on its primary, an acl";
             case CLOCK_TEN_MINUTES_BEHIND -> "BADTIME.*its clock is (59[0-9]|60[0-9]) s ahead of this machine's";
         };
     }

@@ -35,13 +35,13 @@ class Rfc2136PowerDnsIT extends Rfc2136ServersContract {
         return switch (misconfiguration) {
             // PowerDNS doesn't say what is wrong with a key, and answers queries and updates differently.
             case UNKNOWN_KEY, WRONG_SECRET, CLOCK_TEN_MINUTES_BEHIND ->
-                "(NOTAUTH|REFUSED), unsigned: check key name k[19]\\., its secret and algorithm \\(hmac-sha256\\), the clocks";
+                "unsigned (NOTAUTH|REFUSED): check key name k[19]\\., its secret and algorithm \\(hmac-sha256\\), the clocks";
             case UNAUTHORIZED_KEY ->
-                "REFUSED to key k2\\.: allow it .* of db\\.test\\. .*PowerDNS: TSIG-ALLOW-DNSUPDATE";
-            case ZONE_WITHOUT_UPDATES -> "REFUSED to key k1\\.: allow it .* of closed\\.test\\.";
+                "REFUSED for key k2\\.: allow it .* of db\\.test\\. .*PowerDNS: TSIG-ALLOW-DNSUPDATE";
+            case ZONE_WITHOUT_UPDATES -> "REFUSED for key k1\\.: allow it .* of closed\\.test\\.";
             case ZONE_NOT_SERVED ->
-                "REFUSED to key k1\\.: allow it .* of other\\.test\\. .*see that this is the zone's primary";
-            case SENT_TO_SECONDARY -> "REFUSED to key k1\\.: .*see that this is the zone's primary, not a secondary";
+                "REFUSED for key k1\\.: allow it .* of other\\.test\\. .*check that this is the zone's primary";
+            case SENT_TO_SECONDARY -> "REFUSED for key k1\\.: .*check that this is the zone's primary, not a secondary";
         };
     }
 }

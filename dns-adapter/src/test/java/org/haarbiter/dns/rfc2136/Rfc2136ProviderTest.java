@@ -234,7 +234,7 @@ class Rfc2136ProviderTest {
                 assertTimeoutPreemptively(Duration.ofSeconds(30), () -> publish(server, SHORT_TIMEOUT));
         Duration elapsed = Duration.ofNanos(System.nanoTime() - started);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-        assertThat(outcome.detail()).contains(server.endpoint() + ": no answer by UDP");
+        assertThat(outcome.detail()).contains(server.endpoint() + ": no response over UDP");
         assertThat(elapsed).isGreaterThanOrEqualTo(SHORT_TIMEOUT);
     }
 
@@ -249,7 +249,7 @@ class Rfc2136ProviderTest {
             long started = System.nanoTime();
             PublishOutcome outcome = provider.publish(DESIRED, longTimeout);
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-            assertThat(outcome.detail()).contains("nobody listens at UDP port " + closedPort.port());
+            assertThat(outcome.detail()).contains("UDP port " + closedPort.port() + " is unreachable");
             VerificationResult result = provider.readBack(DESIRED, longTimeout).get(0);
             assertThat(result.state()).isEqualTo(VerificationResult.State.UNREACHABLE);
             assertThat(result.server()).isEqualTo(closedPort.toString());
@@ -579,14 +579,14 @@ class Rfc2136ProviderTest {
             delimiter = '|',
             value = {
                 "5  | true  | REJECTED | allow it to change A, AAAA and TXT records of db.test.",
-                "5  | false | REJECTED | unsigned: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
-                "9  | true  | REJECTED | isn't the primary of zone db.test.",
-                "9  | false | REJECTED | unsigned: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
-                "10 | true  | REJECTED | a name lies outside zone db.test.",
-                "1  | true  | REJECTED | doesn't understand the update",
-                "4  | true  | REJECTED | doesn't take dynamic updates",
+                "5  | false | REJECTED | unsigned REFUSED: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
+                "9  | true  | REJECTED | is not the primary of zone db.test.",
+                "9  | false | REJECTED | unsigned NOTAUTH: check key name k1., its secret and algorithm (hmac-sha256), the clocks",
+                "10 | true  | REJECTED | a name is outside zone db.test.",
+                "1  | true  | REJECTED | cannot parse the update",
+                "4  | true  | REJECTED | does not accept dynamic updates",
                 "2  | true  | UNKNOWN | full disk",
-                "11 | true  | REJECTED | no usual answer",
+                "11 | true  | REJECTED | unexpected for an update",
             })
     void rejectionIncludesRemedy(int rcode, boolean isSigned, Result result, String expectedText) throws IOException {
         setEpoch("4");
@@ -664,7 +664,7 @@ class Rfc2136ProviderTest {
                 Rfc2136Provider provider = provider(server.endpoint())) {
             VerificationResult result = provider.readBack(DESIRED, TIMEOUT).get(0);
             assertThat(result.state()).isEqualTo(VerificationResult.State.UNREACHABLE);
-            assertThat(result.detail()).contains("without authority");
+            assertThat(result.detail()).contains("non-authoritative answer");
         }
     }
 

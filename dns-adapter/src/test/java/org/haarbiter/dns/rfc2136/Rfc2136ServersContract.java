@@ -132,7 +132,7 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
         try {
             PublishOutcome outcome = first.publish(desired(2, "10.0.0.2"), Duration.ofMillis(600));
             assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-            assertThat(outcome.detail()).contains("no answer by").contains("may yet be applied");
+            assertThat(outcome.detail()).contains("no response over").contains("may still be applied");
         } finally {
             DnsServers.signal(servers().primaryProcess(), "CONT");
         }

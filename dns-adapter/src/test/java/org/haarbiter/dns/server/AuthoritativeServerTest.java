@@ -545,7 +545,7 @@ class AuthoritativeServerTest {
             assertThatThrownBy(second::start)
                     .isInstanceOf(IOException.class)
                     .hasMessageContaining("127.0.0.1 port " + SERVER.port())
-                    .hasMessageContaining("a port nobody uses");
+                    .hasMessageContaining("a free port");
         }
     }
 

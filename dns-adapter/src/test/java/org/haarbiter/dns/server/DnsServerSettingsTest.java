@@ -126,7 +126,7 @@ class DnsServerSettingsTest {
                 """))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContainingAll(
-                        "listen: 0.0.0.0:53 (must be an address of this machine",
+                        "listen: 0.0.0.0:53 (must be a specific local IPv4 or IPv6 address",
                         "threads: 0 (must be 1 to 64)",
                         "secret: (not base64",
                         "permissions rw-r--r--",
@@ -136,8 +136,8 @@ class DnsServerSettingsTest {
                         "secondaries ns.example:53",
                         "slip: 101 (must be 0 to 100)",
                         "cookie-secret-file",
-                        "must hold 32 hexadecimal digits",
-                        "regions: none (must list those that stand in",
+                        "must contain exactly 32 hexadecimal digits",
+                        "regions: none (must list the regions used in",
                         "colour: unknown")
                 .hasMessageNotContaining("not!base64");
     }

@@ -66,11 +66,11 @@ class RegionTableTest {
                         REGIONS))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("line 1: region 'east' (must be one of north, south, overseas)")
-                .hasMessageContaining("line 2: '10.0.0.1/8' (has bits set")
+                .hasMessageContaining("line 2: '10.0.0.1/8' (has host bits set")
                 .hasMessageContaining("line 3: '10.0.0.0/33' (must be ADDRESS/BITS")
                 .hasMessageContaining("line 4: 'north' (must be NETWORK REGION")
                 .hasMessageContaining("line 5: 'a.b.c.d'")
-                .hasMessageContaining("line 7: 10.1.0.0/16 (stands in line 6 too");
+                .hasMessageContaining("line 7: 10.1.0.0/16 (duplicates line 6");
     }
 
     /** Against the plain rule, with networks by chance: the region, and that all addresses of the scope have it. */

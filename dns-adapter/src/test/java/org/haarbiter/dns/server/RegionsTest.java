@@ -172,7 +172,7 @@ class RegionsTest {
             assertThatThrownBy(
                             () -> DnsFixtures.zone(1).next(2).put("shop", set).build())
                     .isInstanceOf(IllegalArgumentException.class)
-                    .hasMessageContaining("shop A: shares")
+                    .hasMessageContaining("shop A: weights")
                     .hasMessageContaining("(must be 1 to 1000000 for each record)");
         }
     }

@@ -52,16 +52,16 @@ class ZoneContentsTest {
                         "old A ttl-seconds: -1",
                         "empty A: 0 records (must be 1 to 1000)",
                         "none: no records",
-                        "both: CNAME beside other records",
+                        "both: CNAME with other records",
                         "double: two sets of A",
                         "mixed A: Host[literal=fd00::1] (must be data of type A)",
                         "region A for region north: 0 records",
                         "srv SRV: priority 1, weight 1, port 70000",
                         "text TXT: a text of 256 bytes",
                         "target CNAME: 'a b.' (must be labels",
-                        "@: CNAME beside other records",
+                        "@: CNAME with other records",
                         "x.*.y: 'x.*.y.db.test.'",
-                        "_ha-state: (is made by the server itself");
+                        "_ha-state: (is reserved by the server");
     }
 
     @Test

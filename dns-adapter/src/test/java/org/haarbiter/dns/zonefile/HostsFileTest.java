@@ -50,7 +50,7 @@ class HostsFileTest extends ManagedFileContract {
         assertPublishes(provider(), desired(3, "10.0.0.1", "10.0.0.2", "10.0.0.3"));
         assertThat(lines())
                 .containsExactly(
-                        "# BEGIN HA Arbiter db.test. (written by the masters; changes by hand in here are lost)",
+                        "# BEGIN HA Arbiter db.test. (written by the masters; manual edits in this block are overwritten)",
                         "# epoch " + epochName() + ".db.test 3",
                         "10.0.0.2\t" + readName() + ".db.test",
                         "10.0.0.3\t" + readName() + ".db.test",

@@ -125,7 +125,7 @@ abstract class ManagedFileContract extends DnsProviderContract {
     void invalidLineInBlockIsReported() throws IOException {
         assertPublishes(provider(), desired(1, "10.0.0.1"));
         Files.writeString(file, Files.readString(file).replace("10.0.0.1", "10.0.0.one"));
-        assertRejected("'", "10.0.0.one", "isn't the arbiter's");
+        assertRejected("'", "10.0.0.one", "in the managed block");
 
         Files.writeString(file, commentPrefix() + " END HA Arbiter db.test.\n");
         assertRejected("must have one line '" + commentPrefix() + " BEGIN HA Arbiter db.test.'");
@@ -155,12 +155,12 @@ abstract class ManagedFileContract extends DnsProviderContract {
         ZoneFileProvider provider = provider(directory.resolve("none").resolve("names"), List.of());
         PublishOutcome outcome = provider.publish(desired(1, "10.0.0.1"), TIMEOUT);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-        assertThat(outcome.detail()).contains("directory doesn't exist");
+        assertThat(outcome.detail()).contains("directory does not exist");
         assertThat(provider.warnings(desired(1, "10.0.0.1"), TIMEOUT))
                 .singleElement()
                 .returns(ProblemCode.DNS_CHECK_FAILED, Problem::code)
                 .asString()
-                .contains("directory doesn't exist");
+                .contains("directory does not exist");
     }
 
     @Test
@@ -205,7 +205,7 @@ abstract class ManagedFileContract extends DnsProviderContract {
         ZoneFileProvider reloading = provider(file, List.of("sh", "-c", "echo no rights >&2; test -e " + ready));
         PublishOutcome outcome = reloading.publish(desired(1, "10.0.0.1"), TIMEOUT);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-        assertThat(outcome.detail()).contains("was written", "ended with 1: no rights", "is run again");
+        assertThat(outcome.detail()).contains("was written", "exited with code 1: no rights", "will be retried");
         assertThat(lookup(writeName())).containsExactly("10.0.0.1");
         Files.createFile(ready);
         assertPublishes(reloading, desired(1, "10.0.0.1"));
@@ -217,7 +217,7 @@ abstract class ManagedFileContract extends DnsProviderContract {
         long before = countSleepProcesses();
         PublishOutcome outcome = reloading.publish(desired(1, "10.0.0.1"), TIMEOUT);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-        assertThat(outcome.detail()).contains("hasn't ended after 2000 ms and was killed");
+        assertThat(outcome.detail()).contains("timed out after 2000 ms and was killed");
         // The kernel takes a killed process away when it comes to it.
         for (int i = 0; i < 600 && countSleepProcesses() != before; i++) {
             Thread.sleep(50);

@@ -94,7 +94,7 @@ class ZoneFileTest extends ManagedFileContract {
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("zone: 'a..b.' (must be a domain name")
                 .hasMessageContaining("file: / (must be the path of a file)")
-                .hasMessageContaining("soa: 'ns1' (belongs to format zone)")
+                .hasMessageContaining("soa: 'ns1' (only valid with format zone)")
                 .hasMessageContaining("reload-timeout-millis: 5 (must be 10 to 60000)");
         assertThatThrownBy(() ->
                         new ZoneFileSettings("db.test", Path.of("f"), Format.ZONE, "ns1", List.of(), 50, List.of()))

@@ -34,10 +34,10 @@ class PeerLeaseGrantorTest {
     @Test
     void grantsOnlyBoundedLeasesToPrimaryHost() {
         assertThat(rejection(4, MAX_LEASE_MILLIS, "10.0.1.23"::equals))
-                .contains("isn't at the primary's address, 10.0.1.21");
+                .contains("does not come from the primary's address, 10.0.1.21");
         assertThat(rejection(Long.MAX_VALUE, MAX_LEASE_MILLIS, "10.0.1.23"::equals))
-                .contains("isn't at the primary's address");
-        assertThat(rejection(4, 600_000, PRIMARY.host()::equals)).contains("600000 ms (must be at most 3000)");
+                .contains("does not come from the primary's address");
+        assertThat(rejection(4, 600_000, PRIMARY.host()::equals)).contains("must be at most 3000 ms, got 600000 ms");
         assertThat(grantor.hasActiveGrant(2)).isFalse();
         assertThat(rejection(4, MAX_LEASE_MILLIS, PRIMARY.host()::equals)).isEmpty();
         assertThat(grantor.hasActiveGrant(2)).isTrue();

@@ -57,6 +57,6 @@ class PreflightCheckTest {
         PreflightCheck.Result result = PreflightCheck.checkServer(engine);
 
         assertThat(result.problems()).containsExactly(WARNING, INFO);
-        assertThat(result.summary()).startsWith("NOT ");
+        assertThat(result.summary()).startsWith("FAIL ");
     }
 }

@@ -79,11 +79,11 @@ class StatusListenerTest {
         leaseValid.set(false);
         assertThat(request("GET", "/primary").statusCode()).isEqualTo(503);
         assertThat(body("/primary").at("/reason").asText())
-                .isEqualTo("its permission to take writes under epoch 3 has run out");
+                .isEqualTo("the lease for epoch 3 has expired");
         leaseValid.set(true);
         now.set(2_500_000_000L);
         assertThat(body("/primary").at("/reason").asText())
-                .isEqualTo("the agent last looked at its server 2500 ms ago");
+                .isEqualTo("the agent last probed its server 2500 ms ago");
         assertThat(request("GET", "/liveness").statusCode()).isEqualTo(503);
     }
 
@@ -103,11 +103,11 @@ class StatusListenerTest {
         assertThat(request("POST", "/primary").statusCode()).isEqualTo(405);
         assertThat(request("GET", "/master").statusCode()).isEqualTo(404);
         assertThat(body("/master").at("/reason").asText())
-                .startsWith("no '/master' (there are /, /primary, /read-write, /replica, ");
+                .startsWith("unknown path '/master' (valid paths: /, /primary, /read-write, /replica, ");
         for (String invalidPath : new String[] {"/replica?max-lag=10", "/replica?lag=1s", "/primary?max-lag=1s"}) {
             assertThat(request("GET", invalidPath).statusCode()).as(invalidPath).isEqualTo(400);
             assertThat(body(invalidPath).at("/reason").asText())
-                    .contains("max-lag=TIME: a number and ms, s or m, such as max-lag=500ms");
+                    .contains("max-lag=TIME, where TIME is a number followed by ms, s or m, such as max-lag=500ms");
         }
     }
 
@@ -132,6 +132,6 @@ class StatusListenerTest {
                         StatusRoutes.health(new HealthChecks(IDENTITY, () -> null, epoch -> false, now::get, 2_000))))
                 .isInstanceOf(IOException.class)
                 .hasMessageStartingWith(
-                        "health: can't listen on " + usedAddress.getHostString() + ":" + server.port() + ": ");
+                        "health: cannot listen on " + usedAddress.getHostString() + ":" + server.port() + ": ");
     }
 }

@@ -21,7 +21,7 @@ class WatchdogReporterTest {
     void hookMustMatchProcessAndSettings() {
         assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK, 12, SETTINGS)).isNull();
         assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK, 1, SETTINGS))
-                .contains("another process is the unit's main one");
+                .contains("another process as the unit's main process");
         assertThat(SystemdUnit.hookProblem("MainPID=0\n", 12, SETTINGS)).contains("another process");
         assertThat(SystemdUnit.hookProblem("MainPID=12\nExecStopPost=\n", 12, SETTINGS))
                 .isEqualTo("its unit has no ExecStopPost=... fence-after-stop --config /etc/ha-arbiter/agent-a.yaml");
@@ -36,19 +36,19 @@ class WatchdogReporterTest {
         Timing fast = Timing.Profile.FAST.timing();
         assertThat(message(1_000, null, NORMAL))
                 .isEqualTo(
-                        "guarded: if this agent ends or stands still its server is fenced within 2000 ms (watchdog 1000,"
-                                + " hook 1000), before its permission of 3000 ms ends where the masters have answered up to then");
+                        "protected: if this agent exits or hangs, its server is fenced within 2000 ms (watchdog 1000,"
+                                + " hook 1000), before its lease of 3000 ms expires, provided that the masters were responding until then");
         assertThat(message(250, null, fast))
-                .startsWith("guarded too late: ")
-                .contains("within 1250 ms", "100 ms, is longer than the permission of 1000 ms: lower WatchdogSec");
+                .startsWith("protected too late: ")
+                .contains("within 1250 ms", "100 ms exceeds the lease of 1000 ms. Lower WatchdogSec");
         assertThat(message(500, null, new Timing(250, 1500, 4000, 1800, 10, 250, 1500, 2, 1000)))
-                .endsWith("within 1500 ms (watchdog 500, hook 1000), which is no longer than fence-budget-millis");
+                .endsWith("within 1500 ms (watchdog 500, hook 1000), which is within fence-budget-millis");
         assertThat(message(1_000, "its unit has no hook", NORMAL))
-                .isEqualTo("not guarded against the end of this agent: its unit has no hook");
+                .isEqualTo("not protected against an agent exit: its unit has no hook");
         assertThat(message(0, null, NORMAL))
-                .isEqualTo("not guarded against a standstill of this agent: its unit has no WatchdogSec");
+                .isEqualTo("not protected against an agent hang: the unit has no WatchdogSec");
         assertThat(message(0, "its unit has no hook", NORMAL))
-                .isEqualTo("not guarded: the unit has no WatchdogSec; its unit has no hook");
+                .isEqualTo("not protected: the unit has no WatchdogSec; its unit has no hook");
     }
 
     private static String message(long watchdogMillis, @Nullable String hookProblem, Timing timing) {

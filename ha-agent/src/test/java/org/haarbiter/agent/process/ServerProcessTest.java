@@ -46,7 +46,7 @@ class ServerProcessTest {
             assertThat(exits).isEmpty();
             process.kill();
             String exit = exits.poll(10, TimeUnit.SECONDS);
-            assertThat(exit).startsWith(process.instance() + ": server process " + child.pid() + " ends: ");
+            assertThat(exit).startsWith(process.instance() + ": server process " + child.pid() + " exited: ");
             watch.recheck();
             child.waitFor();
             watch.recheck();

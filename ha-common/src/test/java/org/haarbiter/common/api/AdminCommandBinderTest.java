@@ -46,7 +46,7 @@ class AdminCommandBinderTest {
     void rejectionNamesFieldAndExpectedValue() throws JsonProcessingException {
         assertRejected("{'command':'fences'}", "command: 'fences' (must be one of ack, add-master, ");
         assertRejected(
-                "{'command':'fence','group':'shop','actor':'me','reason':'x'}", "member: missing (fence needs it)");
+                "{'command':'fence','group':'shop','actor':'me','reason':'x'}", "member: missing (required by fence)");
         assertRejected(
                 "{'command':'fence','group':'shop','member':'b','actor':'me','reason':'x','durationMillis':5}",
                 "unknown field 'durationMillis' (fence has group, member, expectedEpoch, actor, reason)");
@@ -55,14 +55,14 @@ class AdminCommandBinderTest {
                 "acceptDataLoss: \"yes\" (must be true or false)");
         assertRejected(
                 "{'command':'pause','durationMillis':-1,'actor':'me','reason':'x'}",
-                "durationMillis: -1 (must be a whole number, 0 or more)");
+                "durationMillis: -1 (must be a non-negative integer)");
         assertRejected(
                 "{'command':'ack','group':'a\\u0007','actor':'me','reason':'x'}",
                 "group: must be at most 1000 characters");
-        assertRejected("{'command':'evacuate','actor':'me','reason':'x'}", "site: missing (evacuate needs it)");
+        assertRejected("{'command':'evacuate','actor':'me','reason':'x'}", "site: missing (required by evacuate)");
         assertRejected(
                 "{'command':'set-endpoints','group':'web','endpoints':{'mode':'all'},'actor':'me','reason':'x'}",
-                "endpoints: ttlSeconds: missing (set-endpoints needs it)");
+                "endpoints: ttlSeconds: missing (required by set-endpoints)");
         assertRejected(
                 "{'command':'set-policy','group':'shop','policy':{'lag':3},'actor':'me','reason':'x'}",
                 "policy: unknown field 'lag' (set-policy has durability, ");

@@ -97,7 +97,7 @@ class JsonHttpClientTest {
                 .isInstanceOfSatisfying(
                         HttpClientException.class,
                         exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.TOO_LONG))
-                .hasMessageContaining("more than " + JsonHttpClient.MAX_BYTES + " bytes");
+                .hasMessageContaining("exceeds " + JsonHttpClient.MAX_BYTES + " bytes");
         assertThat(disconnected.await(10, TimeUnit.SECONDS))
                 .as("the connection ends")
                 .isTrue();

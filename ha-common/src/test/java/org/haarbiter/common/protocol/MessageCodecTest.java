@@ -139,7 +139,7 @@ class MessageCodecTest {
     void rejectsOutOfRangeFieldsByName() {
         assertRejected(s -> s.setGroup(""), "report.group: empty (must be 1 to 255 characters)");
         assertRejected(s -> s.setMember("x".repeat(256)), "report.member: 256 characters (must be at most 255)");
-        assertRejected(MemberReportMessage.Builder::clearAddress, "report.address: missing (must be given)");
+        assertRejected(MemberReportMessage.Builder::clearAddress, "report.address: missing (must be present)");
         assertRejected(s -> s.getAddressBuilder().setPort(70_000), "report.address.port: 70000 (must be 1 to 65535)");
         assertRejected(
                 s -> s.clearSource().getSourceBuilder().setPort(1),
@@ -160,9 +160,9 @@ class MessageCodecTest {
                         .setNode(ClusterNodeMessage.newBuilder()
                                 .setName("n")
                                 .addNodes(NodeAddressMessage.newBuilder().setName("n"))),
-                "report.node.nodes.address: missing (must be given)");
+                "report.node.nodes.address: missing (must be present)");
         assertRejected(s -> s.setAcceptedEpoch(-1), "report.accepted_epoch: -1 (must be 0 or more)");
-        assertRejected(s -> s.setLagMillis(-2), "report.lag_millis: -2 (must be 0 or more, or -1 where unknown)");
+        assertRejected(s -> s.setLagMillis(-2), "report.lag_millis: -2 (must be 0 or more, or -1 if unknown)");
         assertRejected(
                 s -> s.setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID).setApplied("0-1-5"),
                 "report.applied: GTID set: '0-1-5'");
@@ -230,10 +230,10 @@ class MessageCodecTest {
     void rejectsIncompleteMessages() {
         assertThatThrownBy(() -> decoder.heartbeat(HeartbeatMessage.getDefaultInstance()))
                 .isInstanceOf(WireException.class)
-                .hasMessage("heartbeat.report: missing (must be given)");
+                .hasMessage("heartbeat.report: missing (must be present)");
         assertThatThrownBy(() -> MessageDecoder.response(HeartbeatResponseMessage.getDefaultInstance()))
                 .isInstanceOf(WireException.class)
-                .hasMessage("response.goal: missing (must be given)");
+                .hasMessage("response.goal: missing (must be present)");
         assertThatThrownBy(() -> MessageDecoder.response(HeartbeatResponseMessage.newBuilder()
                         .setGoal(GoalMessage.newBuilder().setRoleValue(9))
                         .build()))

@@ -111,21 +111,21 @@ class SettingsReaderTest {
                         """, SettingsReaderTest::readAllTypes))
                 .containsExactly(
                         "t:1: group: a b (must be 1 to 63 letters, digits, '.', '_' or '-', beginning with a letter or digit)",
-                        "t:1: key: missing (must be a path of a file)",
+                        "t:1: key: missing (must be a file path)",
                         "t:2: port: 70000 (must be 1 to 65535)",
                         "t:3: bytes: ten (must be 0 or more)",
                         "t:4: loud: yes (must be true or false)",
                         "t:5: kind: oracle (must be one of mysql-gtid, mariadb-gtid, replication-offset, stream-offsets)",
                         "t:6: server: 10.0.0.1 (must be HOST:PORT, the port 1 to 65535, an IPv6 address as [ADDRESS])",
-                        "t:9: masters: 10.0.0.1:7400 (must stand in the list once)",
+                        "t:9: masters: 10.0.0.1:7400 (must be listed only once)",
                         "t:10: masters: 10.0.0.1:x (must be HOST:PORT, the port 1 to 65535, an IPv6 address as [ADDRESS])",
                         "t:11: tags: a (must be a list of 0 to 5 entries, each small letters)",
                         "t:12: labels: a list (must be a mapping of KEY: VALUE lines)",
                         "t:13: zones: a mapping (must be a list of mappings)",
                         "t:14: prot: unknown (did you mean port?)",
-                        "t:15: zebra: unknown (known here: group, port, bytes, loud, kind, server, masters, tags, labels, "
+                        "t:15: zebra: unknown (valid keys: group, port, bytes, loud, kind, server, masters, tags, labels, "
                                 + "key, zones, weights)",
-                        "t:16: port: given twice (must be given once; it stands in line 2 too)");
+                        "t:16: port: duplicate key (also on line 2)");
     }
 
     @Test
@@ -168,7 +168,7 @@ class SettingsReaderTest {
     @Test
     void secretsAreNeverQuoted() {
         assertThat(errors("password: [hunter2]\n", root -> root.secret("password")))
-                .containsExactly("t:1: password: (must be a text, not empty)");
+                .containsExactly("t:1: password: (must be a non-empty string)");
         assertThatThrownBy(() -> SettingsReader.text("t", "user: a\npassword: \"hunter2\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageStartingWith("t:3: ")
@@ -196,7 +196,7 @@ class SettingsReaderTest {
         Files.writeString(file, "user: arbiter\npassword: hunter2\n");
         Files.setPosixFilePermissions(file, java.nio.file.attribute.PosixFilePermissions.fromString("rw-r-----"));
         assertThatThrownBy(() -> Credentials.read(file))
-                .hasMessage(file + ": permissions rw-r----- (must be rw------- or r--------: it holds a secret; run: "
+                .hasMessage(file + ": permissions rw-r----- (must be rw------- or r--------: it contains a secret; run: "
                         + "chmod 600 " + file + ")");
         Files.setPosixFilePermissions(file, java.nio.file.attribute.PosixFilePermissions.fromString("r--------"));
         assertThat(Credentials.read(file)).isEqualTo(new Credentials("arbiter", "hunter2"));

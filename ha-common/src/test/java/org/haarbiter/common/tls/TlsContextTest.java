@@ -210,7 +210,7 @@ class TlsContextTest {
                 .isNull();
         assertThat(rules.sameGroupAs(agent)
                         .verify(new CertificateNames(List.of("b.users.db.example"), List.of(), List.of())))
-                .contains("must be that of an agent of group orders");
+                .contains("must belong to an agent of group orders");
         assertThat(agent.matchesHost("10.0.0.3")).isTrue();
         assertThat(agent.matchesHost("ORDERS-A.orders.db.example")).isTrue();
         assertThat(agent.matchesHost("10.0.0.4")).isFalse();
@@ -228,7 +228,7 @@ class TlsContextTest {
         assertThat(rules.agentOf("orders", "a").verify(named("ha-arbiter://staging/agent/orders/a")))
                 .contains("must name ha-arbiter://eu/agent/orders/a");
         assertThat(rules.sameGroupAs(agent).verify(named("ha-arbiter://staging/agent/orders/b")))
-                .contains("must be that of an agent of group orders");
+                .contains("must belong to an agent of group orders");
         assertThat(rules.sameGroupAs(agent).verify(named("ha-arbiter://eu/agent/orders/b")))
                 .isNull();
         assertThat(rules.processKind(named("ha-arbiter://staging/agent/orders/a")))
@@ -243,7 +243,7 @@ class TlsContextTest {
         assertThat(agents.anyMaster().verify(masters.ownNames())).isNull();
         assertThat(agents.anyMaster().verify(named("ha-arbiter://master/m1"))).contains("must name a master");
         assertThat(agents.rules().sameGroupAs(agents.ownNames()).verify(named("ha-arbiter://agent/g/other")))
-                .contains("must be that of an agent of group g");
+                .contains("must belong to an agent of group g");
         assertRejected(masters, TlsContext.load(ca.issue("bare", "EC", "uri:ha-arbiter://agent/g/m")), "");
     }
 
@@ -454,7 +454,7 @@ class TlsContextTest {
         assertThat(rules.anyMaster()
                         .verify(new CertificateNames(List.of("m1/x.masters.example"), List.of(), List.of())))
                 .contains("must name a master");
-        assertThat(rules.anyMaster().verify(CertificateNames.NONE)).contains("that of nobody");
+        assertThat(rules.anyMaster().verify(CertificateNames.NONE)).contains("belongs to an unnamed peer");
     }
 
     @Test
@@ -495,7 +495,7 @@ class TlsContextTest {
         assertLoadFails(
                 certificate, damaged, ca, damaged + ": damaged or unknown private key (must be EC, RSA or Ed25519)");
         assertLoadFails(
-                certificate, agentFiles.key(), ca, agentFiles.key() + ": another key than that of " + certificate);
+                certificate, agentFiles.key(), ca, agentFiles.key() + ": does not match " + certificate);
     }
 
     @Test
@@ -517,8 +517,8 @@ class TlsContextTest {
                 .isTrue();
         assertThatThrownBy(() -> SettingsReader.text("t", "tls:\n  certificate: a\n  verify-host: false\n")
                         .read(root -> Objects.requireNonNull(TlsSettings.read(root.section("tls")))))
-                .hasMessage("t:2: tls.key: missing (must be a path of a file)\n"
-                        + "t:2: tls.ca: missing (must be a path of a file)");
+                .hasMessage("t:2: tls.key: missing (must be a file path)\n"
+                        + "t:2: tls.ca: missing (must be a file path)");
     }
 
     private static void assertLoadFails(Path certificate, Path key, Path ca, String message) {

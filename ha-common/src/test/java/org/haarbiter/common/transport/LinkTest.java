@@ -224,7 +224,7 @@ class LinkTest {
             try (Socket second = unresponsive.accept()) {
                 assertThat(second.isConnected()).isTrue();
                 assertThat(client.connected()).isFalse();
-                assertThat(client.failure()).contains("nothing heard from it for 300 ms");
+                assertThat(client.failure()).contains("nothing received for 300 ms");
                 assertThat(agent.events).isEmpty();
             }
         }
@@ -246,7 +246,7 @@ class LinkTest {
                 assertThat(detectionMillis)
                         .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.deadMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
                 await("it is told", () -> agent.events.size() == 2);
-                assertThat(agent.events).containsExactly("connected", "disconnected: nothing heard from it for 300 ms");
+                assertThat(agent.events).containsExactly("connected", "disconnected: nothing received for 300 ms");
                 System.out.println("half-open noticed after " + detectionMillis + " ms (dead-millis 300)");
             }
         }
@@ -392,7 +392,7 @@ class LinkTest {
             assertThat(server.connections()).isZero();
             assertThatThrownBy(second::start)
                     .isInstanceOf(IOException.class)
-                    .hasMessageStartingWith("link: can't listen on " + endpoint + ": ")
+                    .hasMessageStartingWith("link: cannot listen on " + endpoint + ": ")
                     .hasMessageContaining("in use");
         }
     }

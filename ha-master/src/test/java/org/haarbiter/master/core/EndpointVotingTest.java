@@ -154,7 +154,7 @@ class EndpointVotingTest {
         assertThat(event.kind()).isEqualTo("endpoint-health-changed");
         assertThat(event.group()).isEqualTo("web");
         assertThat(event.message())
-                .isEqualTo("endpoints: c is unhealthy (m1: refused; m3: refused), no clients are sent to it any more");
+                .isEqualTo("endpoints: c is unhealthy (m1: refused; m3: refused), clients are no longer sent to it");
         assertThat(arbiter.state().dnsIndex()).isEqualTo(event.index());
 
         report("m1", "a", "b", "c");
@@ -281,7 +281,7 @@ class EndpointVotingTest {
         AuditEvent event = arbiter.state()
                 .recentEvents()
                 .get(arbiter.state().recentEvents().size() - 1);
-        assertThat(event.message()).contains("clients are sent to it all the same, since fewer than 1 would be left");
+        assertThat(event.message()).contains("clients are still sent to it, because fewer than 1 would be left");
     }
 
     @Test
@@ -316,18 +316,18 @@ class EndpointVotingTest {
     void operatorDrainsHoldsAndReleasesEndpoints() {
         markAllHealthy();
         CommandOutcome outcome = override("a", AdminCommand.DrainEndpoint::new);
-        assertThat(outcome.message()).isEqualTo("a is drained; 'web' leads to b, c");
+        assertThat(outcome.message()).isEqualTo("a is drained; 'web' resolves to b, c");
         commit(outcome);
         commit(override("b", AdminCommand.OverrideEndpointDown::new));
         assertThat(override("c", AdminCommand.DrainEndpoint::new).entry()).isNull();
         assertThat(override("a", AdminCommand.OverrideEndpoint::new).message())
                 .isEqualTo("a is drained (undrain it first)");
         assertThat(override("a", AdminCommand.ClearEndpointOverride::new).message())
-                .isEqualTo("a isn't held, it is drained");
+                .isEqualTo("a is not forced up or down; it is drained");
         assertThat(override("b", AdminCommand.UndrainEndpoint::new).message())
-                .isEqualTo("b isn't drained, it is forced down");
+                .isEqualTo("b is not drained; it is forced down");
         assertThat(override("c", AdminCommand.ClearEndpointOverride::new).message())
-                .isEqualTo("c isn't held");
+                .isEqualTo("c is not forced up or down");
         commit(override("a", AdminCommand.UndrainEndpoint::new));
         commit(override("c", AdminCommand.OverrideEndpoint::new));
         assertThat(Objects.requireNonNull(webGroup().endpoints().get("c"))
@@ -340,10 +340,10 @@ class EndpointVotingTest {
         assertThat(override("d", AdminCommand.DrainEndpoint::new).message()).startsWith("no endpoint 'd' in 'web'");
         assertThat(submit(new AdminCommand.DrainEndpoint("mail", "a", "ann", "work"))
                         .message())
-                .isEqualTo("no group of endpoints 'mail' (known: web)");
+                .isEqualTo("no endpoint group 'mail' (known: web)");
         assertThat(submit(new AdminCommand.DrainEndpoint("web", "a", "ann", " "))
                         .message())
-                .isEqualTo("a reason is needed (--reason)");
+                .isEqualTo("a reason is required (--reason)");
     }
 
     @Test
@@ -366,24 +366,24 @@ class EndpointVotingTest {
         assertThat(submit(new AdminCommand.SetRecords(
                                 new DnsRecordSpec("web", "A", "", 60, List.of("10.0.0.9")), "ann", "new"))
                         .message())
-                .contains("'web' is that of a group of endpoints");
+                .contains("'web' belongs to an endpoint group");
         assertThat(submit(new AdminCommand.SetRecords(
                                 new DnsRecordSpec("web", "TXT", "", 60, List.of("\"hi\"")), "ann", "new"))
                         .message())
-                .contains("'web' is that of a group of endpoints");
+                .contains("'web' belongs to an endpoint group");
         commit(submit(new AdminCommand.SetRecords(
                 new DnsRecordSpec("mail", "A", "", 60, List.of("10.0.0.9")), "ann", "new")));
         assertThat(submit(new AdminCommand.SetEndpoints(
                                 "mail", CommandArguments.toSpec(threeEndpoints().desired("mail")), "ann", "new"))
                         .message())
-                .isEqualTo("'mail' has A records that were set by hand (first: hactl dns remove mail A --reason ...)");
+                .isEqualTo("'mail' has static A records (first: hactl dns remove mail A --reason ...)");
         assertThat(submit(new AdminCommand.SetEndpoints(
                                 "web", CommandArguments.toSpec(threeEndpoints().desired("web")), "ann", "again"))
                         .message())
-                .isEqualTo("the group of endpoints 'web' is that already");
+                .isEqualTo("endpoint group 'web' already has these settings");
         commit(submit(new AdminCommand.RemoveEndpoints("web", "ann", "old")));
         assertThat(arbiter.state().endpoints()).isEmpty();
         assertThat(submit(new AdminCommand.RemoveEndpoints("web", "ann", "old")).message())
-                .isEqualTo("no group of endpoints 'web' (there is none)");
+                .isEqualTo("no endpoint group 'web' (there is none)");
     }
 }

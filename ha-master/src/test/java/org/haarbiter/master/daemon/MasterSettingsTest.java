@@ -70,7 +70,7 @@ class MasterSettingsTest {
         assertThatThrownBy(() -> read(MASTERS, "m1", "console: {links: {Logs: \"javascript:alert(1)\"}}"))
                 .hasMessageContaining("for Logs (must begin with http:// or https://");
         assertThatThrownBy(() -> read(MASTERS, "m1", "console: {links: {Logs: \"https://logs/{host}\"}}"))
-                .hasMessageContaining("may have {group}, {member} and {site}");
+                .hasMessageContaining("may contain {group}, {member} and {site}");
     }
 
     @Test
@@ -129,7 +129,7 @@ class MasterSettingsTest {
     void tlsWithoutAccessIsRejected() throws Exception {
         String tls = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt}\n";
         String access = "access: {certificates: {alice: admin}}\n";
-        String missing = "access: missing (must say who may do what where there is 'tls'";
+        String missing = "access: missing (must assign roles when 'tls' is set";
         assertThat(read(MASTERS, "m1", tls + access).security().access()).isNotNull();
         assertThatThrownBy(() -> read(MASTERS, "m1", tls)).hasMessageContaining(missing);
         assertThatThrownBy(() -> read(MASTERS, "m1", tls + "access:\n")).hasMessageContaining("access");
@@ -203,14 +203,14 @@ class MasterSettingsTest {
                 .hasMessageContaining("access.certificates")
                 .hasMessageContaining("alice: 'root' (must be viewer, operator or admin)")
                 .hasMessageContaining("access.tokens-file")
-                .hasMessageContaining("a token would be read by whoever listens");
+                .hasMessageContaining("tokens could be intercepted");
         assertThatThrownBy(() -> read(MASTERS, "m1", "access: {certificates: {alice: viewer}}\n"))
-                .hasMessageContaining("no certificate is shown there");
+                .hasMessageContaining("clients cannot present certificates");
         assertThatThrownBy(() ->
                         read(MASTERS.replace("10.0.1.11:7301", "127.0.0.1:7301"), "m1", "access: {" + file + "}\n"))
                 .hasMessageContaining("tokens:1: must be NAME ROLE SHA256");
         assertThatThrownBy(() -> read(MASTERS, "m1", "access: {anonymous-metrics: true}\n"))
-                .hasMessageContaining("otherwise nobody may do anything");
+                .hasMessageContaining("otherwise all access is denied");
     }
 
     private String sample(String provider) throws IOException {
@@ -247,7 +247,7 @@ class MasterSettingsTest {
         assertThatThrownBy(() -> dns("dns: {provider: zone-file, zone: a..b, soa: ns1, format: hosts}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("dns.file")
-                .hasMessageContaining("soa: 'ns1' (belongs to format zone)")
+                .hasMessageContaining("soa: 'ns1' (only valid with format zone)")
                 .hasMessageContaining("a..b");
         assertThatThrownBy(() -> dns("dns: {provider: route53, zone: db.example}\n"))
                 .hasMessageContaining("one of rfc2136, powerdns-api, zone-file");
@@ -286,7 +286,7 @@ class MasterSettingsTest {
         assertThatThrownBy(() -> redisPolicy("redis: {durability: lossless, max-lag: 5}\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("redis.durability")
-                .hasMessageContaining("can't be lossless (must be bounded or available)")
+                .hasMessageContaining("cannot be lossless (must be bounded or available)")
                 .hasMessageContaining("max-lag");
         assertThatThrownBy(() -> redisPolicy("redis: {durability: bounded, max-lag-millis: 100}\n"))
                 .isInstanceOf(SettingsException.class)
@@ -368,7 +368,7 @@ class MasterSettingsTest {
         assertThatThrownBy(() -> read(SENTINEL_MASTERS.replace("10.0.2.11:26379", "10.0.1.11:26379"), "m1", ""))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("10.0.1.11:26379")
-                .hasMessageContaining("every address may stand once in masters");
+                .hasMessageContaining("each address must be unique within masters");
     }
 
     private static void writeSecret(Path file, String text) throws IOException {
@@ -382,7 +382,7 @@ class MasterSettingsTest {
                 + "  m4: {raft: \"10.0.4.11:7101\", agents: \"10.0.4.11:7201\", admin: \"10.0.4.11:7301\"}\n";
         assertThatThrownBy(() -> read(fourMasters, "m1", ""))
                 .isInstanceOf(SettingsException.class)
-                .hasMessageContaining("4 masters (must be 1, 3 or 5 to found");
+                .hasMessageContaining("4 masters (must be 1, 3 or 5 to bootstrap");
         Path data = read(fourMasters, "m4", "join: true").storage().dataDirectory();
 
         Files.writeString(Files.createDirectories(data).resolve("identity"), "format 1\n");

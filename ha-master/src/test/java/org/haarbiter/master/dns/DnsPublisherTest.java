@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 
 class DnsPublisherTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
-    private static final String REJECTION = "memory db.test. was told to refuse updates";
+    private static final String REJECTION = "memory db.test. is configured to reject updates";
 
     private final MemoryDns dns = new MemoryDns("db.test.");
     private final DnsPublisher publisher = new DnsPublisher(dns, Duration.ofSeconds(1), 50, status -> {});

@@ -282,9 +282,9 @@ class ZoneBuilderTest {
     void rejectsNamesOfExistingOrPotentialGroups() {
         GroupRecordPlanner names = new GroupRecordPlanner("{group}-rw", "{group}-ro", 1);
         TreeSet<String> groups = new TreeSet<>(List.of("orders"));
-        assertThat(names.nameConflict("orders-ro", groups)).contains("is that of group 'orders' itself");
+        assertThat(names.nameConflict("orders-ro", groups)).contains("is used by group 'orders'");
         assertThat(names.nameConflict("shop", groups)).isNull();
-        assertThat(names.potentialNameConflict("carts-rw")).contains("a group 'carts' of databases");
+        assertThat(names.potentialNameConflict("carts-rw")).contains("a database group 'carts'");
         assertThat(names.potentialNameConflict("-rw")).isNull();
         assertThat(names.potentialNameConflict("shop")).isNull();
         assertThat(new GroupRecordPlanner("{group}", "{group}-ro", 1).potentialNameConflict("shop"))
@@ -295,9 +295,9 @@ class ZoneBuilderTest {
     void staticRecordsCoexistWithGroupRecords() {
         adopt("orders");
         assertThat(zone.problem(new StaticRecords("orders-rw", "A", "", 60, List.of("10.1.1.1")), state))
-                .contains("is that of group 'orders'");
+                .contains("is used by group 'orders'");
         assertThat(zone.problem(new StaticRecords("ns1", "A", "", 60, List.of("10.1.1.1")), state))
-                .contains("is that of a server of the zone");
+                .contains("is used by a name server of the zone");
         assertThat(zone.problem(new StaticRecords("mail", "A", "", 60, List.of("mail.example")), state))
                 .contains("mail.example");
         assertThat(zone.problem(new StaticRecords("mail", "MX", "", 60, List.of("10 mail")), state))
@@ -305,7 +305,7 @@ class ZoneBuilderTest {
         assertThat(zone.problem(new StaticRecords("mail", "A", "west", 60, List.of("10.1.1.1")), state))
                 .contains("no region 'west' (known: north, overseas)");
         StaticRecords regional = new StaticRecords("mail", "A", "north", 60, List.of("10.1.1.2"));
-        assertThat(zone.problem(regional, state)).contains("there are no records mail A for the clients of other");
+        assertThat(zone.problem(regional, state)).contains("there are no default records mail A for clients of other");
 
         StaticRecords defaultRecords = new StaticRecords("mail", "A", "", 60, List.of("10.1.1.1"));
         assertThat(zone.problem(defaultRecords, state)).isNull();

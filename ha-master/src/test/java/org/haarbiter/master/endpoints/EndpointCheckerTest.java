@@ -243,9 +243,9 @@ class EndpointCheckerTest {
     void httpCheckMatchesStatus() throws IOException {
         int port = startHttpServer(exchange -> respond(exchange, 302, ""));
         assertThat(runCheck(check(Kind.HTTP, port)))
-                .isEqualTo(new EndpointReport.CheckResult(true, "answered with status 302"));
+                .isEqualTo(new EndpointReport.CheckResult(true, "returned status 302"));
         assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "")))
-                .isEqualTo(new EndpointReport.CheckResult(false, "answered with status 302 (expected 200)"));
+                .isEqualTo(new EndpointReport.CheckResult(false, "returned status 302 (expected 200)"));
     }
 
     @Test
@@ -253,10 +253,10 @@ class EndpointCheckerTest {
         int port = startHttpServer(
                 exchange -> respond(exchange, 200, "x".repeat(60_000) + " état: ok" + "x".repeat(60_000)));
         assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "état: ok")))
-                .isEqualTo(new EndpointReport.CheckResult(true, "answered with status 200 and the expected body"));
+                .isEqualTo(new EndpointReport.CheckResult(true, "returned status 200 and the expected body"));
         assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "state: ok")))
                 .isEqualTo(new EndpointReport.CheckResult(
-                        false, "answered with status 200, without 'state: ok' in the first 65536 bytes of the body"));
+                        false, "returned status 200, without 'state: ok' in the first 65536 bytes of the body"));
     }
 
     @Test
@@ -296,7 +296,7 @@ class EndpointCheckerTest {
     void httpCheckFailsWithoutResponse() throws IOException {
         awaitUnhealthy(
                 check(Kind.HTTP, startServer(EndpointCheckerTest::drainUntilClosed)),
-                "nothing within 300 ms, waiting for an answer to GET /up");
+                "timed out after 300 ms, waiting for a response to GET /up");
     }
 
     @Test
@@ -306,7 +306,7 @@ class EndpointCheckerTest {
                     .write("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok".getBytes(StandardCharsets.US_ASCII));
             drainUntilClosed(socket);
         });
-        awaitUnhealthy(check(Kind.HTTP, port), "nothing within 300 ms, reading the body of an answer with status 200");
+        awaitUnhealthy(check(Kind.HTTP, port), "timed out after 300 ms, reading the body of a response with status 200");
         // Whoever looks for a text has seen enough once it is there.
         assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "ok")).healthy())
                 .isTrue();
@@ -325,7 +325,7 @@ class EndpointCheckerTest {
         });
         EndpointReport.CheckResult result = runCheck(check(Kind.HTTP, sshPort));
         assertThat(result.healthy()).isFalse();
-        assertThat(result.detail()).startsWith("reading the answer to GET /up, which is no HTTP");
+        assertThat(result.detail()).startsWith("reading the response to GET /up, which is not valid HTTP");
     }
 
     @Test
@@ -383,7 +383,7 @@ class EndpointCheckerTest {
                 .isFalse();
         awaitUnhealthy(
                 check(Kind.TLS, startServer(EndpointCheckerTest::drainUntilClosed)),
-                "nothing within 300 ms, TLS handshake");
+                "timed out after 300 ms, TLS handshake");
     }
 
     /** Unlike the arbiter's own servers it asks for no certificate in return. */

@@ -196,7 +196,7 @@ class HookRunnerTest {
                         .containsEntry("HA_KIND", "switchover")
                         .containsEntry("HA_OUTCOME", "aborted")
                         .containsEntry("HA_NEW_PRIMARY", "a")
-                        .containsEntry("HA_OUTCOME_REASON", "given up, a stays primary: too slow"));
+                        .containsEntry("HA_OUTCOME_REASON", "aborted, a stays primary: too slow"));
     }
 
     @Test

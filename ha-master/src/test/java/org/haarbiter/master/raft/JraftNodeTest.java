@@ -280,7 +280,7 @@ class JraftNodeTest {
         try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withElection(1_000, 700))) {
             Member leader = cluster.awaitLeader();
             assertThatThrownBy(() -> awaitDone(leader.node().addMember(RaftCluster.freeAddress())))
-                    .hasMessageContaining("can't be reached");
+                    .hasMessageContaining("it is unreachable");
             assertThat(leader.node().members()).hasSize(3);
         }
     }
@@ -306,7 +306,7 @@ class JraftNodeTest {
             assertThatThrownBy(() -> awaitDone(poison)).isInstanceOf(ExecutionException.class);
             await("the fault", () -> leader.state.fatalError.get() != null);
             assertThat(leader.state.fatalError.get())
-                    .contains("can't be applied")
+                    .contains("cannot apply entry")
                     .contains(RecordingLogListener.POISON);
             assertThat(leader.state.values()).hasSize(3);
         }

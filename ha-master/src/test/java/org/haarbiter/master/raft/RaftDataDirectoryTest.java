@@ -117,7 +117,7 @@ class RaftDataDirectoryTest {
         Path file = Files.createFile(path.resolve("a-file"));
         assertThatThrownBy(() -> RaftDataDirectory.open(RaftSettings.of("one", SELF, List.of(), file.resolve("below"))))
                 .isInstanceOf(RaftStartException.class)
-                .hasMessageContaining("can't be made");
+                .hasMessageContaining("cannot be created");
     }
 
     @Test

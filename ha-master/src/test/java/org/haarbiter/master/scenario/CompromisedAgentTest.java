@@ -140,7 +140,7 @@ class CompromisedAgentTest extends TenGroupFixture {
     void groupNameDifferingOnlyInCaseIsRejected() {
         arbiter.recordHeartbeat(new ScenarioAgent("G0", "a").heartbeat(), nanos());
         assertThat(arbiter.explain("G0", nanos(), nowMillis).get(0).message())
-                .isEqualTo("the name 'G0' is the same in DNS as that of group 'g0' (another name)");
+                .isEqualTo("the name 'G0' conflicts in DNS with group 'g0' (choose another name)");
     }
 
     private long countRejoins(ScenarioAgent attacker, int times) {

@@ -83,7 +83,7 @@ class EvacuationTest extends TenGroupFixture {
         assertThat(groupsInNorth()).isEmpty();
         assertThat(state.site("north").isAvoided()).isTrue();
 
-        assertThat(evacuate(Evacuation.Action.FAILBACK, 3)).contains("6 group(s) come back");
+        assertThat(evacuate(Evacuation.Action.FAILBACK, 3)).contains("6 group(s) will fail back");
         assertThat(runSwitchovers(10_000))
                 .hasSize(NORTH_GROUPS)
                 .startsWith("g4")
@@ -127,7 +127,7 @@ class EvacuationTest extends TenGroupFixture {
     void failbackIncludesGroupThatIsStillLeaving() {
         evacuate(Evacuation.Action.EVACUATE, 1);
         runSwitchovers(STEP_MILLIS);
-        assertThat(evacuate(Evacuation.Action.FAILBACK, 1)).contains("come back");
+        assertThat(evacuate(Evacuation.Action.FAILBACK, 1)).contains("will fail back");
         runSwitchovers(10_000);
         assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
         assertThat(state.sites()).isEmpty();
@@ -146,7 +146,7 @@ class EvacuationTest extends TenGroupFixture {
                 .contains("a is in site north, which is evacuated");
         evacuate(Evacuation.Action.END, 0);
         assertThat(submit(new AdminCommand.Switchover("g0", "a", 0, 0, "ann", "test")))
-                .contains("begins");
+                .contains("started");
     }
 
     @Test

@@ -55,11 +55,11 @@ class MassFailureTest extends TenGroupFixture {
         partitionNorth();
         assertThat(advance(TIMEOUT_MILLIS + 500)).isEmpty();
         assertThat((arbiter.liveness().massFailureMessage() != null)).isTrue();
-        assertThat(explain(0)).contains("6 of 10 primaries fell silent at once", "none of m3 has confirmed yet");
+        assertThat(explain(0)).contains("6 of 10 primaries became unreachable at once", "none of m3 has confirmed yet");
         reportFromPeer("m2", Set.of(), 16);
         assertThat(advance(STEP_MILLIS)).as("m2 stands beside the leader").isEmpty();
         reportFromPeer("m3", Set.of(primary(1)), 17);
-        assertThat(explain(1)).contains("m3 still hears a");
+        assertThat(explain(1)).contains("m3 can still reach a");
         assertThat(advance(STEP_MILLIS))
                 .hasSize(MASS_FAILURE.maxConcurrentPerSite())
                 .doesNotContain("g1");
@@ -119,7 +119,7 @@ class MassFailureTest extends TenGroupFixture {
             }
         }
         assertThat(arbiter.decide("g0", nanos(), nowMillis)).isNull();
-        assertThat(explain(0)).contains("6 of 10 primaries fell silent at once");
+        assertThat(explain(0)).contains("6 of 10 primaries became unreachable at once");
     }
 
     @Test

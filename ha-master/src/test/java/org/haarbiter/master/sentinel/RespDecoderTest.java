@@ -50,7 +50,7 @@ class RespDecoderTest {
         connection.runScheduledPendingTasks();
         assertThatThrownBy(connection::checkException)
                 .isInstanceOf(TooLongFrameException.class)
-                .hasMessageContaining("isn't whole after 5000 ms");
+                .hasMessageContaining("still incomplete after 5000 ms");
         connection.close();
         assertThat(partialCommandSlots.availablePermits()).isEqualTo(1);
     }
@@ -60,7 +60,7 @@ class RespDecoderTest {
         EmbeddedChannel first = connection();
         send(first, PARTIAL_COMMAND);
         EmbeddedChannel second = connection();
-        assertThatThrownBy(() -> send(second, PARTIAL_COMMAND)).hasMessageContaining("too many others");
+        assertThatThrownBy(() -> send(second, PARTIAL_COMMAND)).hasMessageContaining("too many clients with incomplete commands");
         EmbeddedChannel third = connection();
         send(third, "PING\r\n");
         assertThat(third.<List<String>>readInbound()).containsExactly("PING");

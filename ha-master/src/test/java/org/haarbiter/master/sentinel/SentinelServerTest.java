@@ -131,7 +131,7 @@ class SentinelServerTest {
         try (Client client = new Client()) {
             client.send("SENTINEL GET-MASTER-ADDR-BY-NAME cart\r\n");
             awaitReadIndexCall(1).completeExceptionally(new IllegalStateException("no quorum"));
-            assertThat(client.readLine()).startsWith("-ERR this master of HA Arbiter isn't in touch with a quorum");
+            assertThat(client.readLine()).startsWith("-ERR this master of HA Arbiter cannot reach a quorum");
             client.send("PING\r\n");
             assertThat(client.readLine()).isEqualTo("+PONG");
         }

@@ -164,7 +164,7 @@ class ElasticsearchEngineIT {
                 await(
                         engine,
                         obs -> obs.priority() == 0
-                                && obs.problems().toString().contains("it lacks [" + ROLLED_OVER + "]"));
+                                && obs.problems().toString().contains("this cluster is missing [" + ROLLED_OVER + "]"));
                 requestOk(backup, "PUT", "/" + ROLLED_OVER, ROLLED_OVER_BODY);
                 await(engine, obs -> obs.priority() > 0);
 
@@ -209,7 +209,7 @@ class ElasticsearchEngineIT {
                 await(
                         engine,
                         obs -> obs.priority() == 0
-                                && obs.problems().toString().contains("has 0 documents here and 100 there"));
+                                && obs.problems().toString().contains("has 0 documents here and 100 on the primary"));
 
                 engine.promote(new PromoteRequest(1, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);

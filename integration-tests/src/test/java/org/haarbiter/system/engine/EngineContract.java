@@ -176,7 +176,7 @@ abstract class EngineContract<S extends DatabaseServer> {
             assertThat(blocker).isNotNull();
             assertThatThrownBy(() -> node.engine.drain(Duration.ofMillis(300)))
                     .isInstanceOf(EngineException.class)
-                    .hasMessageContaining("writes are open");
+                    .hasMessageFindingMatch("writes are enabled again|writes were not disabled");
         }
         node.awaitState(ServerState.RUNNING);
         assertThat(node.probe().writable()).isTrue();
@@ -264,7 +264,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         Observation hung = node.awaitState(ServerState.HUNG);
         assertThat(millisSince(frozenAt)).isGreaterThanOrEqualTo(HUNG_MILLIS - 100);
         assertThat(hung.instance()).isEqualTo(before.instance());
-        assertThat(hung.detail()).contains("hasn't answered");
+        assertThat(hung.detail()).contains("has not responded");
         node.server.thaw();
         assertThat(node.awaitState(ServerState.RUNNING).instance()).isEqualTo(before.instance());
         assertThat(node.exits).isEmpty();
@@ -313,13 +313,13 @@ abstract class EngineContract<S extends DatabaseServer> {
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         assertThat(node.engine.checkConnectivity(sourceAddress, EngineNode.TIMEOUT))
                 .isNull();
-        assertThat(connectivityFailure(node, node.server.address()).reason()).contains("own address");
+        assertThat(connectivityFailure(node, node.server.address()).reason()).containsPattern("is also the replica's (own )?address");
         assertThat(connectivityFailure(node, new HostPort(sourceAddress.host(), 9)))
                 .matches(failure -> !failure.rejected()
-                        && failure.reason().contains("nobody listens at " + sourceAddress.host() + ":9"));
+                        && failure.reason().contains("connection refused by " + sourceAddress.host() + ":9"));
         changeReplicationPassword(source.server);
         assertThat(connectivityFailure(node, sourceAddress))
-                .matches(failure -> failure.rejected() && failure.reason().contains("can't log in there"))
+                .matches(failure -> failure.rejected() && failure.reason().contains("cannot log in to the source"))
                 .doesNotMatch(failure -> failure.reason().contains(TestAccount.REPLICATION.password()));
     }
 
@@ -350,7 +350,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         nodes.add(newAgent);
         assertThat(newAgent.probe().state()).isEqualTo(ServerState.UNKNOWN);
         assertThat(newAgent.probe().detail()).contains("never reached");
-        assertThat(nodes.get(0).awaitState(ServerState.DEAD).detail()).contains("ended");
+        assertThat(nodes.get(0).awaitState(ServerState.DEAD).detail()).contains("exited");
     }
 
     @Test
@@ -681,7 +681,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(second.probe().requiredAcks()).isZero();
         assertThatThrownBy(() -> second.engine.setRequiredAcks(2, 1, EngineNode.TIMEOUT))
                 .isInstanceOf(EngineException.class)
-                .hasMessageContaining("somebody else has changed it");
+                .hasMessageFindingMatch("the setting was changed (externally|outside the arbiter)");
         assertThat(second.probe().requiredAcks()).isZero();
         second.engine.setRequiredAcks(0, 1, EngineNode.TIMEOUT);
         assertThat(second.probe().requiredAcks()).isEqualTo(1);
@@ -934,7 +934,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                             },
                             REBUILD_TIMEOUT))
                     .isInstanceOf(EngineException.class)
-                    .hasMessageContaining(rebuildDropsDataFirst() ? "ask for a rebuild again" : "data is as before");
+                    .hasMessageContaining(rebuildDropsDataFirst() ? "request another rebuild" : "data is unchanged");
             printDuration("rebuild given up after the donor's death", killedAt.get(), System.nanoTime());
             assertThat(killedAt.get()).isNotZero();
             assertThat(millisSince(killedAt.get())).isLessThan(60_000);
@@ -973,7 +973,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         HostPort unusedAddress = new HostPort(addressPrefix() + 9, 24_316);
         assertThatThrownBy(() -> oldPrimary.engine.rebuild(unusedAddress, (stage, done, total) -> {}, REBUILD_TIMEOUT))
                 .isInstanceOf(EngineException.class)
-                .hasMessageContaining("data is as before");
+                .hasMessageContaining("data is unchanged");
         Observation after = oldPrimary.awaitState(ServerState.RUNNING);
         assertThat(after.rebuilding()).isFalse();
         assertThat(after.writable()).isFalse();

@@ -505,7 +505,7 @@ class MariadbEngineIT extends SqlContract {
             // The limit is the only end of the wait for the server, and the copy must fit into it, on any machine.
             String failure = "";
             for (Duration timeout = Duration.ofSeconds(12);
-                    timeout.compareTo(REBUILD_TIMEOUT) < 0 && !failure.contains("doesn't answer after");
+                    timeout.compareTo(REBUILD_TIMEOUT) < 0 && !failure.contains("does not respond after");
                     timeout = timeout.multipliedBy(2)) {
                 Duration attemptTimeout = timeout;
                 failure = assertThrows(
@@ -514,7 +514,7 @@ class MariadbEngineIT extends SqlContract {
                                         donor.server.address(), (stage, done, total) -> {}, attemptTimeout))
                         .toString();
             }
-            assertThat(failure).contains("doesn't answer after it was started");
+            assertThat(failure).contains("does not respond after starting");
             assertThat(misconfigured.probe().state()).isEqualTo(ServerState.DEAD);
             assertThat(misconfigured.probe().rebuilding()).isTrue();
         }
@@ -556,7 +556,7 @@ class MariadbEngineIT extends SqlContract {
         assertThatThrownBy(() -> oldPrimary.engine.rebuild(
                         donor.server.address(), (stage, done, total) -> donor.server.kill9(), REBUILD_TIMEOUT))
                 .isInstanceOf(EngineException.class)
-                .hasMessageContaining("isn't whole: ask for a rebuild again");
+                .hasMessageContaining("is incomplete: request another rebuild");
         Observation after = oldPrimary.awaitState(ServerState.DEAD);
         assertThat(after.rebuilding()).isTrue();
         assertThat(oldPrimary.server.dataDir().resolve("ibdata1")).doesNotExist();

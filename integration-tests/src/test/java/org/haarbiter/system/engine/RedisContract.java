@@ -368,7 +368,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
 
     @Override
     String exportFailurePattern() {
-        return "couldn't write its snapshot";
+        return "could not write its snapshot";
     }
 
     @Override

@@ -117,7 +117,7 @@ class RedisEngineIT extends RedisContract {
         // Until it gives its first answer nobody can tell that it reads.
         Observation starting = node.awaitState(ServerState.STARTING);
         assertThat(starting.instance()).isNotEmpty().isNotEqualTo(before.instance());
-        assertThat(starting.detail()).contains("reads its data");
+        assertThat(starting.detail()).contains("loading its data");
         assertThat(starting.writable()).isFalse();
         server.configSet("key-load-delay", "0");
         Observation running = node.awaitState(ServerState.RUNNING);
@@ -191,7 +191,7 @@ class RedisEngineIT extends RedisContract {
         }
         assertThat(other.engine.checkConnectivity(server.address(), EngineNode.TIMEOUT))
                 .isEqualTo(ConnectivityFailure.rejected(
-                        user + " may not replicate there: ACL SETUSER " + user + " +psync +replconf"));
+                        user + " may not replicate from the source: run ACL SETUSER " + user + " +psync +replconf"));
         EngineNode<RedisServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.add(newAgent);
         assertThat(newAgent.await("problems", o -> !o.problems().isEmpty()).problems())
@@ -613,7 +613,7 @@ class RedisEngineIT extends RedisContract {
                         otherCa.issue("agent", "EC", "ip:127.0.0.1"))));
         nodes.add(otherCaNode);
         assertThat(otherCaNode.probe().state()).isEqualTo(ServerState.UNKNOWN);
-        assertThat(otherCaNode.probe().detail()).contains("can't connect");
+        assertThat(otherCaNode.probe().detail()).contains("cannot connect");
     }
 
     @Test

@@ -1123,7 +1123,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                     replica.engine.follow(new FollowRequest(source.server.address(), true), Duration.ofSeconds(2));
                 } catch (EngineException e) {
                     // On a busy machine: masters ask again then, too.
-                    assertThat(e).hasMessageContaining("no answer in time");
+                    assertThat(e).hasMessageContaining("timed out");
                 }
             }
             follow(replica, source);

@@ -164,7 +164,7 @@ class MemberServerTest {
             HttpResponse<String> response = future.join();
             assertThat(response.statusCode()).as(response.body()).isEqualTo(503);
             assertThat(response.headers().firstValue("Retry-After")).contains("1");
-            assertThat(response.body()).contains("group a doesn't answer");
+            assertThat(response.body()).contains("group a is unavailable");
         }
         // By now it has been away for longer than anybody waits: each client hears that at once, also if it is the only
         // one.

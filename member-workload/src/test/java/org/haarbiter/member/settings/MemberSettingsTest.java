@@ -71,6 +71,6 @@ class MemberSettingsTest {
                 .hasMessageContaining("no group has bucket 101");
         assertThatThrownBy(() -> read(prefix
                         + "  a: {writes: a-rw.example, buckets: 0-4095}\n  b: {writes: b-rw.example, buckets: 7-8}\n"))
-                .hasMessageContaining("7 is that of a");
+                .hasMessageContaining("7 belongs to a");
     }
 }

@@ -72,7 +72,7 @@ class GroupDataSourceTest {
                     new Credentials("member", "x"),
                     null);
             CompletableFuture<Socket> connected = CompletableFuture.supplyAsync(() -> moveOnceConnected(hungServer));
-            assertThatThrownBy(source::getConnection).hasMessageContaining("a-rw.example leads elsewhere now");
+            assertThatThrownBy(source::getConnection).hasMessageContaining("a-rw.example now resolves to another address");
             connected.join().close();
         }
     }

@@ -147,6 +147,6 @@ class StreamConsumerTest {
     void failsWhenTopicLostItsMessages() {
         InMemoryStore store = new InMemoryStore(true);
         store.positions.put(PARTITION, 9L);
-        assertThatThrownBy(() -> consumer(store).step()).hasMessageContaining("give the stream another topic");
+        assertThatThrownBy(() -> consumer(store).step()).hasMessageContaining("configure a new topic for the stream");
     }
 }

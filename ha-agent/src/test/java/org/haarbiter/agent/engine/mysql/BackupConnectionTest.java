@@ -231,7 +231,7 @@ class BackupConnectionTest {
                 Files.writeString(revocationFile, TestCa.serial(stolenFiles) + "\n");
                 assertThatThrownBy(() -> donorResult.get(5, TimeUnit.SECONDS))
                         .isInstanceOf(ExecutionException.class)
-                        .hasMessageContaining("is in " + revocationFile);
+                        .hasMessageContaining("is revoked in " + revocationFile);
             }
         }
     }
@@ -254,7 +254,7 @@ class BackupConnectionTest {
                     ((SSLSocket) attacker).startHandshake();
                     assertThatThrownBy(() -> donorResult.get(10, TimeUnit.SECONDS))
                             .isInstanceOf(ExecutionException.class)
-                            .hasMessageContaining("isn't an agent of this group");
+                            .hasMessageContaining("is not an agent of this group");
                 }
             }
             try (ServerSocket listener = listen()) {
@@ -264,7 +264,7 @@ class BackupConnectionTest {
                                         SERVER, listener.getLocalPort(), "secret", groupTls, false)
                                 .close())
                         .isInstanceOf(IOException.class)
-                        .hasMessageContaining("isn't an agent of this group");
+                        .hasMessageContaining("is not an agent of this group");
                 assertThatThrownBy(() -> donorResult.get(10, TimeUnit.SECONDS)).isInstanceOf(ExecutionException.class);
             }
         }

@@ -64,7 +64,7 @@ class BackupPathValidatorTest {
     void rejectsUnsafePaths(String name) {
         assertThatThrownBy(() -> validate(putHeader(newStream(), 'E', name), 5))
                 .isInstanceOf(IOException.class)
-                .hasMessageStartingWith("the donor sent a file that no copy has: '");
+                .hasMessageStartingWith("the donor sent a file that does not belong in a backup: '");
         assertThatThrownBy(() -> validate(putName(putHeader(newStream(), 'R', "ibdata1"), name), 5))
                 .as("a file is given that name afterwards")
                 .isInstanceOf(IOException.class);
@@ -75,7 +75,7 @@ class BackupPathValidatorTest {
         assertThatThrownBy(() -> validate(putHeader(newStream(), 'X', "ibdata1"), 100))
                 .isInstanceOf(IOException.class);
         assertThatThrownBy(() -> validate(putHeader(newStream(), 'E', "a".repeat(512)), 100))
-                .hasMessageContaining("a name of 512 bytes (must be 1 to 511)");
+                .hasMessageContaining("a file name of 512 bytes (must be 1 to 511)");
     }
 
     private static ByteBuffer newStream() {

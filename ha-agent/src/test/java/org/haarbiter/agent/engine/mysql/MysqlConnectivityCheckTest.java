@@ -95,8 +95,8 @@ class MysqlConnectivityCheckTest {
                 try (RogueServer source = new RogueServer(certificate, plugin)) {
                     assertThat(Objects.requireNonNull(runCheck(source, verified(trusted.ca()), mariadb))
                                     .reason())
-                            .contains("it can't prove who it is (" + reason)
-                            .contains("write ssl_cert");
+                            .contains("its identity cannot be verified (" + reason)
+                            .contains("set ssl_cert");
                     assertThat(source.logins).isNotEmpty().allMatch(String::isEmpty);
                     assertThat(source.passwords).allMatch(String::isEmpty);
                 }
@@ -106,7 +106,7 @@ class MysqlConnectivityCheckTest {
 
     @Test
     void withholdsCredentialsFromServerWithoutTls() throws Exception {
-        assertCredentialsWithheld(null, "it offers no TLS");
+        assertCredentialsWithheld(null, "it does not offer TLS");
     }
 
     @Test
@@ -132,7 +132,7 @@ class MysqlConnectivityCheckTest {
         try (RogueServer source = new RogueServer(trusted, "caching_sha2_password")) {
             assertThat(Objects.requireNonNull(runCheck(source, verified(trusted.ca()), false))
                             .reason())
-                    .contains("can't log in there");
+                    .contains("cannot log in to the source");
             assertThat(source.logins).containsExactly("repl");
             assertThat(source.passwords).containsExactly(PASSWORD);
         }

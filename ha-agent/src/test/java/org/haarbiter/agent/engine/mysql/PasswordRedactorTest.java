@@ -104,7 +104,7 @@ class PasswordRedactorTest {
     void malformedResponseDoesNotLeakPassword() throws Exception {
         session.send(STATEMENT);
         writePacket(1, new byte[] {OK, (byte) 0xfe});
-        assertThat(awaitRedactedError(deadline()).getMessage()).contains("can't be read");
+        assertThat(awaitRedactedError(deadline()).getMessage()).contains("malformed response from the server");
     }
 
     @Test

@@ -165,7 +165,7 @@ class ServerMonitorTest {
                 ProbeException.unreachable("x"),
                 ProbeException.connectionLost("x"),
                 ProbeException.timeout("x"))) {
-            assertThat(server.probe(failure).detail()).isEqualTo("server process 1 ended: state Z");
+            assertThat(server.probe(failure).detail()).isEqualTo("server process 1 exited: state Z");
         }
         int requestsBefore = server.requests;
         server.probe(ProbeException.timeout("it reads its file"));

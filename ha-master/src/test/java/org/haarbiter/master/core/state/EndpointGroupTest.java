@@ -193,7 +193,7 @@ class EndpointGroupTest {
         EndpointGroup after = new EndpointGroup(
                         "web", 5, EndpointGroup.Mode.ALL, 1, EndpointGroupFixture.CHECK, new TreeMap<>(), 0, 0, onlyC)
                 .mergedWith(before, 7, 7);
-        assertThat(after.problem()).contains("one at least must not be drained or held out");
+        assertThat(after.problem()).contains("at least one must not be drained or forced down");
     }
 
     // What the name holds
@@ -251,7 +251,7 @@ class EndpointGroupTest {
                 .singleElement()
                 .returns(ProblemCode.ENDPOINT_CAPACITY_EXCEEDED, Problem::code)
                 .asString()
-                .contains("region north send 600, more than n-a can hold: the rest goes to s-a");
+                .contains("region north have a load of 600, more than n-a can handle: the excess goes to s-a");
         assertThat(fixture.withHealthy("n-a", "s-a").addresses(REGIONS))
                 .containsEntry("north", List.of("10.0.0.1", "10.0.0.3"))
                 .containsEntry("south", List.of("10.0.0.3"));
@@ -263,7 +263,7 @@ class EndpointGroupTest {
                 .singleElement()
                 .returns(ProblemCode.ENDPOINT_CAPACITY_EXCEEDED, Problem::code)
                 .asString()
-                .contains("region north send 600, 400 more than all that are served can hold");
+                .contains("region north have a load of 600, 400 more than all served endpoints can handle");
     }
 
     @Test
@@ -278,7 +278,7 @@ class EndpointGroupTest {
         assertThat(shares.capacityProblems())
                 .extracting(Problem::message)
                 .anyMatch(message -> message.contains("region north")
-                        && message.contains("and 400 more than all that are served can hold"));
+                        && message.contains("and 400 more than all served endpoints can handle"));
         assertThat(shares.capacityProblems())
                 .extracting(Problem::message)
                 .noneMatch(message -> message.contains("region south"));
@@ -330,10 +330,10 @@ class EndpointGroupTest {
     void invalidGroupIsRejectedWithSettingAndValue() {
         assertThat(new EndpointGroupFixture().desired("web").problem()).isEqualTo("endpoints: 0 (must be 1 to 64)");
         assertThat(threeEndpoints().minHealthy(4).build().problem())
-                .isEqualTo("min-healthy: 4 (must be 0 to 3, as many as there are)");
+                .isEqualTo("min-healthy: 4 (must be 0 to 3, the number of endpoints)");
         assertThat(threeEndpoints().with("d", "", 0, 0, 0).build().problem())
                 .isEqualTo("endpoint d: weight: 0 (must be 1 to 1000)");
-        assertThat(threeEndpoints().load("north", 5).build().problem()).contains("need the capacity of an endpoint");
+        assertThat(threeEndpoints().load("north", 5).build().problem()).contains("at least one endpoint must have a capacity");
         assertThat(threeEndpoints()
                         .with("d", "", 1, 0, 5)
                         .load("north", -5)
@@ -346,7 +346,7 @@ class EndpointGroupTest {
         duplicates.replace("b", java.util.Objects.requireNonNull(duplicates.get("a")));
         assertThat(new EndpointGroup("web", 5, group.mode(), 1, group.check(), group.loads(), 0, 0, duplicates)
                         .problem())
-                .isEqualTo("endpoint b: address: 10.0.0.1 (is that of a already)");
+                .isEqualTo("endpoint b: address: 10.0.0.1 (already used by a)");
     }
 
     @Test
@@ -358,13 +358,13 @@ class EndpointGroupTest {
         assertThat(check(EndpointCheck.Kind.HTTP, "up", "", 200, "", false, 500).problem())
                 .startsWith("path: 'up'");
         assertThat(check(EndpointCheck.Kind.TCP, "/up", "", 0, "", false, 500).problem())
-                .startsWith("path: '/up' (only a check of HTTP");
+                .startsWith("path: '/up' (only for HTTP or HTTPS checks");
         assertThat(check(EndpointCheck.Kind.TCP, "", "", 200, "", false, 500).problem())
                 .startsWith("expected-status: 200");
         assertThat(check(EndpointCheck.Kind.TLS, "", "", 0, "ok", false, 500).problem())
                 .startsWith("expected-body: 2 characters");
         assertThat(check(EndpointCheck.Kind.HTTPS, "/", "", 0, "", true, 500).problem())
-                .startsWith("certificate: trusted (needs host");
+                .startsWith("certificate: trusted (requires host");
         assertThat(check(EndpointCheck.Kind.HTTP, "/", "a:80", 0, "", false, 500)
                         .problem())
                 .startsWith("host: 'a:80'");
