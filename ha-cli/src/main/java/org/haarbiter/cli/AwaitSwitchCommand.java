@@ -26,7 +26,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
     private boolean wait;
 
     @Option(
-            names = "--wait-limit",
+            names = "--wait-timeout",
             paramLabel = "SECONDS",
             defaultValue = "30",
             description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
@@ -48,7 +48,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
             throws CliException {
         if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 3_600) {
             throw new CliException(
-                    ExitCode.USAGE, "--wait-limit: " + waitTimeoutSeconds + " (must be 1 to 3600 seconds)");
+                    ExitCode.USAGE, "--wait-timeout: " + waitTimeoutSeconds + " (must be 1 to 3600 seconds)");
         }
         GroupView before = fetchGroup(client, group);
         Optional<MemberView> target =

@@ -66,7 +66,7 @@ final class DnsCommand extends ArbiterCommand {
                     "-",
                     "static" + (records.region().isEmpty() ? "" : ", region " + records.region())));
         }
-        out().print(printer.table(List.of("NAME", "HOLDS", "TTL", "GROUP", "EPOCH", "STATE"), rows));
+        out().print(printer.table(List.of("NAME", "VALUE", "TTL", "GROUP", "EPOCH", "STATE"), rows));
     }
 
     private void printServers(DnsView view, TablePrinter printer) {

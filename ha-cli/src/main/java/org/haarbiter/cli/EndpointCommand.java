@@ -29,8 +29,7 @@ import picocli.CommandLine.Parameters;
             EndpointCommand.Remove.class,
             EndpointCommand.Drain.class,
             EndpointCommand.Undrain.class,
-            EndpointCommand.SetOverride.class,
-            EndpointCommand.ClearOverride.class
+            EndpointCommand.SetOverride.class
         })
 final class EndpointCommand extends ParentCommand {
 
@@ -38,7 +37,7 @@ final class EndpointCommand extends ParentCommand {
     private static final String ENDPOINT = "The endpoint's name in its group.";
 
     EndpointCommand() {
-        super("missing subcommand: hactl endpoint list, show, set, remove, drain, undrain, hold or release");
+        super("missing subcommand: hactl endpoint list, show, set, remove, drain, undrain or override");
     }
 
     @Command(name = "list", description = "Lists all endpoint groups with their number of healthy endpoints.")
@@ -115,7 +114,7 @@ final class EndpointCommand extends ParentCommand {
                         describeChecks(endpoint)));
             }
             out().print(printer.table(
-                    List.of("ENDPOINT", "ADDRESS", "SITE", "HEALTH", "FOR", "DNS", "BY HAND", "SHARE", "CHECKERS"),
+                    List.of("ENDPOINT", "ADDRESS", "SITE", "HEALTH", "FOR", "DNS", "OVERRIDE", "SHARE", "CHECKERS"),
                     rows));
             for (EndpointGroupView.EndpointView endpoint : view.endpoints()) {
                 if (!endpoint.override().isEmpty()) {
@@ -250,19 +249,22 @@ final class EndpointCommand extends ParentCommand {
     }
 
     @Command(
-            name = "hold",
+            name = "override",
             description =
-                    "Overrides the health checks: keeps an endpoint in or out of DNS, by default as it is now, until it is released.")
+                    "Overrides the health checks: keeps an endpoint in or out of DNS, by default as it is now, until --clear.")
     static final class SetOverride extends SingleEndpointCommand {
-        /** The options that force an endpoint into or out of DNS. Without either, its current state is kept. */
+        /** Mutually exclusive options. Without one, the endpoint keeps its current state. */
         static final class OverrideOptions {
-            @Option(names = "--in", description = "Force the endpoint into DNS.")
-            private boolean in;
+            @Option(names = "--up", description = "Force the endpoint into DNS.")
+            private boolean up;
 
             @Option(
-                    names = "--out",
+                    names = "--down",
                     description = "Force the endpoint out of DNS. Rejected if no other endpoint is healthy.")
-            private boolean out;
+            private boolean down;
+
+            @Option(names = "--clear", description = "Clear the override, so that the health checks apply again.")
+            private boolean clear;
         }
 
         @ArgGroup
@@ -274,17 +276,12 @@ final class EndpointCommand extends ParentCommand {
             if (options == null) {
                 return AdminCommand.OverrideEndpoint::new;
             }
-            return options.in && !options.out
+            if (options.clear) {
+ return AdminCommand.ClearEndpointOverride::new;
+}
+ return options.up && !options.down
                     ? AdminCommand.OverrideEndpointUp::new
                     : AdminCommand.OverrideEndpointDown::new;
-        }
-    }
-
-    @Command(name = "release", description = "Clears an override, so that the health checks apply again.")
-    static final class ClearOverride extends SingleEndpointCommand {
-        @Override
-        CommandFactory commandFactory() {
-            return AdminCommand.ClearEndpointOverride::new;
         }
     }
 }

@@ -8,7 +8,7 @@ import picocli.CommandLine.Command;
         name = "evacuate",
         description = {
             "Moves all primaries out of a site with lossless switchovers. Groups move in priority order, a few at a time."
-                    + " Until hactl return, a member in the site is promoted only if there is no other"
+                    + " Until hactl failback, a member in the site is promoted only if there is no other"
                     + " candidate. Prompts for confirmation."
         })
 final class EvacuateCommand extends RelocationCommand {

@@ -203,8 +203,8 @@ final class GroupCommand extends ParentCommand {
                             "LAG",
                             "BEHIND",
                             "TO APPLY",
-                            "HEARD",
-                            "PERMISSION"),
+                            "LAST SEEN",
+                            "LEASE"),
                     view.members().stream()
                             .map(member -> row(member, view.guarantees().unit()))
                             .toList()));
@@ -251,7 +251,7 @@ final class GroupCommand extends ParentCommand {
                 return "?";
             }
             if (member.writes().writableEpoch() > 0) {
-                return "open@" + member.writes().writableEpoch();
+                return "writable@" + member.writes().writableEpoch();
             }
             if (member.writes().writable()) {
                 return "WRITABLE";

@@ -45,7 +45,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
                     switchView.to(),
                     Long.toString(switchView.epoch()),
                     TablePrinter.duration(Math.max(0, end - start)) + (isCurrent ? " so far" : ""),
-                    switchView.outcome().equals("aborted") ? "stayed" : switchView.kind(),
+                    switchView.outcome().equals("aborted") ? "aborted" : switchView.kind(),
                     switchView.origin().actor(),
                     switchView.origin().cause()));
             end = switchView.startedAtMillis();
@@ -55,7 +55,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
             out().println("The audit log records no primary of group '" + log.group() + "'.");
             return;
         }
-        out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "FOR", "HOW", "BY", "WHY"), rows));
+        out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "FOR", "TYPE", "BY", "REASON"), rows));
         if (log.hasMore()) {
             out().println("(for older entries: hactl log " + log.group() + " --until DURATION)");
         }

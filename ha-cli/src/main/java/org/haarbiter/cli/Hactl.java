@@ -54,7 +54,7 @@ public final class Hactl implements Runnable {
             TopologyCommand.class,
             GroupCommand.class,
             MemberCommand.class,
-            ClassCommand.class,
+            TrafficClassCommand.class,
             DnsCommand.class,
             EndpointCommand.class,
             ImportCommand.class,
@@ -79,7 +79,7 @@ public final class Hactl implements Runnable {
             ResumeCommand.class,
             DowntimeCommand.class,
             EvacuateCommand.class,
-            ReturnCommand.class,
+            FailbackCommand.class,
             MasterCommand.class,
             BackupCommand.class,
             CompletionCommand.class);
@@ -211,7 +211,7 @@ public final class Hactl implements Runnable {
 
     /** The name of a command on the command line. */
     static String commandName(Class<?> command) {
-        return command.getSimpleName().replace("Command", "").toLowerCase(Locale.ROOT);
+        return command.getSimpleName().replace("Command", "").replaceAll("(?<=.)(?=[A-Z])", "-").toLowerCase(Locale.ROOT);
     }
 
     /** A command line parser with all commands. */

@@ -73,7 +73,7 @@ final class LogCommand extends ArbiterCommand {
     private @Nullable String kind;
 
     @Option(
-            names = "--by",
+            names = "--actor",
             paramLabel = "NAME",
             description = "Only entries by a rule or operator whose name contains this text: PRIMARY_DEAD, alice.")
     private @Nullable String actor;
@@ -106,7 +106,7 @@ final class LogCommand extends ArbiterCommand {
         }
         if (follow && (until != null || kind != null || actor != null || member != null)) {
             throw new CliException(
-                    ExitCode.USAGE, "--follow cannot be combined with --until, --kind, --by or --member");
+                    ExitCode.USAGE, "--follow cannot be combined with --until, --kind, --actor or --member");
         }
         String duration = since;
         long sinceMillis =

@@ -66,7 +66,7 @@ final class PlanCommand extends ArbiterCommand {
                     Objects.toString(candidate.missing(), "?"),
                     candidate.ineligibleReason().isEmpty() ? "-" : candidate.ineligibleReason()));
         }
-        out().print(printer.table(List.of("CANDIDATE", "SITE", "ADDRESS", "CAN", "LACKS", "WHY NOT"), rows));
+        out().print(printer.table(List.of("CANDIDATE", "SITE", "ADDRESS", "ELIGIBLE", "MISSING", "REASON"), rows));
     }
 
     private static String addresses(List<String> addresses) {

@@ -42,7 +42,7 @@ final class RebuildCommand extends MutatingCommand {
     private boolean wait;
 
     @Option(
-            names = "--wait-limit",
+            names = "--wait-timeout",
             paramLabel = "SECONDS",
             defaultValue = "86400",
             description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
@@ -53,7 +53,7 @@ final class RebuildCommand extends MutatingCommand {
         checkReason();
         if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 604_800) {
             throw new CliException(
-                    ExitCode.USAGE, "--wait-limit: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
+                    ExitCode.USAGE, "--wait-timeout: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
         }
         if (!yes) {
             confirm("All data of " + member + " will be replaced with the donor's.", member);

@@ -58,7 +58,7 @@ abstract class RelocationCommand extends ArbiterCommand {
     private boolean wait;
 
     @Option(
-            names = "--wait-limit",
+            names = "--wait-timeout",
             paramLabel = "SECONDS",
             defaultValue = "3600",
             description = "The maximum time to wait (default: ${DEFAULT-VALUE}).")
@@ -89,7 +89,7 @@ abstract class RelocationCommand extends ArbiterCommand {
     int run(AdminClient client) throws CliException {
         if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 604_800) {
             throw new CliException(
-                    ExitCode.USAGE, "--wait-limit: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
+                    ExitCode.USAGE, "--wait-timeout: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
         }
         if (dryRun) {
             return show(client, path(), SiteView.class, this::print);
@@ -167,7 +167,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                                 ? "no group has to be moved"
                                 : hactl().printer()
                                         .table(
-                                                List.of("GROUP", "PRIORITY", "PRIMARY", "GOES TO", "CAN'T BE MOVED"),
+                                                List.of("GROUP", "PRIORITY", "PRIMARY", "TARGET", "BLOCKED BY"),
                                                 rows)
                                         .stripTrailing());
     }

@@ -127,7 +127,7 @@ final class ReportCommand extends ArbiterCommand {
                                 "FROM",
                                 "TO",
                                 "BY",
-                                "WHY"),
+                                "REASON"),
                         outages),
                 new ReportSection("Time by phase", List.of("PHASE", "SWITCHES", "MEDIAN", "LONGEST"), phases));
     }
@@ -146,7 +146,7 @@ final class ReportCommand extends ArbiterCommand {
         }
         return new ReportSection(
                 heading,
-                List.of(firstColumn, "DOWN", "AVAILABLE", "NINES", "LONGEST", "FAILURES", "PLANNED SWITCHES"),
+                List.of(firstColumn, "DOWN", "AVAILABLE", "NINES", "LONGEST", "FAILURES", "SWITCHOVERS"),
                 rows);
     }
 

@@ -46,7 +46,7 @@ final class TopologyCommand extends ArbiterCommand {
             addSubtree(view, member, 0, rows, visited);
         }
         out().print(printer.table(
-                List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "FROM ITS SOURCE", "LAG"), rows));
+                List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "REPLICATION", "LAG"), rows));
         if (primaryTreeSize > 0 && primaryTreeSize < rows.size()) {
             out().println((rows.size() - primaryTreeSize) + " of " + rows.size()
                     + " are not in the replication tree of the primary, " + view.primary());

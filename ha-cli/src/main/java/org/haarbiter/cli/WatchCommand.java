@@ -23,7 +23,7 @@ final class WatchCommand extends ArbiterCommand {
     private @Nullable String group;
 
     @Option(
-            names = "--every",
+            names = "--interval",
             paramLabel = "SECONDS",
             defaultValue = "2",
             description = "The refresh interval, 0.1 to 3600 (default: ${DEFAULT-VALUE}).")
@@ -57,7 +57,7 @@ final class WatchCommand extends ArbiterCommand {
 
     private int watch(Screen screen) throws CliException {
         if (!(intervalSeconds >= 0.1 && intervalSeconds <= 3_600)) {
-            throw new CliException(ExitCode.USAGE, "--every: " + intervalSeconds + " (must be 0.1 to 3600 seconds)");
+            throw new CliException(ExitCode.USAGE, "--interval: " + intervalSeconds + " (must be 0.1 to 3600 seconds)");
         }
         if (count < 0) {
             throw new CliException(ExitCode.USAGE, "--count: " + count + " (must be 0 or more)");

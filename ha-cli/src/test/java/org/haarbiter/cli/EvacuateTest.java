@@ -44,9 +44,9 @@ class EvacuateTest {
         HactlResult dryRun = hactl("evacuate", "north", "--dry-run");
         assertThat(dryRun.code()).as(dryRun.err()).isZero();
         assertThat(dryRun.out()).isEqualTo("""
-                GROUP   PRIORITY  PRIMARY  GOES TO  CAN'T BE MOVED
-                items   5         db-1     -        it has no member outside north
-                orders  5         db-1     db-3     -
+                GROUP   PRIORITY  PRIMARY  TARGET  BLOCKED BY
+                items   5         db-1     -       it has no member outside north
+                orders  5         db-1     db-3    -
                 """);
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
 
@@ -59,14 +59,14 @@ class EvacuateTest {
         assertThat(hactl("status").out())
                 .containsPattern(
                         "SITE_EVACUATED north: .*alice@desk: work on the power. 1 group.* have left, 1 is still")
-                .contains("hactl return north --reason");
+                .contains("hactl failback north --reason");
         assertThat(hactl("why", "items").out())
                 .containsPattern(
                         "EVACUATE +skipped +site north is evacuated \\(alice@desk: work on the power\\); but it has"
                                 + " no member outside north");
         assertThat(hactl("switchover", "orders", "--to", "db-1", REASON).err()).contains("which is evacuated");
 
-        HactlResult failback = hactl("return", "north", "--yes", REASON);
+        HactlResult failback = hactl("failback", "north", "--yes", REASON);
         assertThat(failback.code()).as(failback.err()).isZero();
         assertThat(failback.out()).contains("1 group(s) will fail back", "  1/1  orders: db-1 is writable");
         assertThat(hactl("status").out()).doesNotContain("SITE_EVACUATED");
@@ -81,9 +81,9 @@ class EvacuateTest {
         assertThat(hactl("evacuate", "north", "--stop", REASON).err()).contains("already");
         JsonNode site = hactl("evacuate", "north", "--dry-run", "-o", "json").json();
         assertThat(site.at("/evacuation/stage").asText()).isEqualTo("stopped");
-        assertThat(hactl("return", "north", "--stay", REASON).out()).contains("every group keeps its current primary");
+        assertThat(hactl("failback", "north", "--stay", REASON).out()).contains("every group keeps its current primary");
         assertThat(hactl("status").out()).containsPattern("orders +mysql +[a-z]+ +db-3");
-        assertThat(hactl("return", "north", "--yes", REASON).err()).contains("rejected: site north is not evacuated");
+        assertThat(hactl("failback", "north", "--yes", REASON).err()).contains("rejected: site north is not evacuated");
     }
 
     @Test

@@ -97,7 +97,7 @@ class GroupApplyTest {
 
     @Test
     void removesTrafficClassesMissingFromFile() throws IOException {
-        hactl("class", "set", "orders", "old", "--follow", "replicas", REASON);
+        hactl("traffic-class", "set", "orders", "old", "--follow", "replicas", REASON);
         String withoutClasses = file("silent.yaml", "groups: {orders: {priority: 5}}");
         String otherClasses = file("none.yaml", "groups: {orders: {traffic-classes: {new: {follow: primary}}}}");
 
@@ -196,7 +196,7 @@ class GroupApplyTest {
 
     @Test
     void editAppliesSavedSettings() throws IOException {
-        hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "any", REASON);
+        hactl("traffic-class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "any", REASON);
 
         HactlResult unchanged = edit("true");
         assertThat(unchanged.code()).as(unchanged.err()).isZero();

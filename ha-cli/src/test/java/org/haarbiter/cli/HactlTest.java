@@ -130,7 +130,7 @@ class HactlTest {
         assertThat(rejected.code()).isEqualTo(ExitCode.USAGE);
         assertThat(hactl("pause", "orders", "-o", "yaml", REASON).out()).startsWith("---\naccepted: true\n");
         assertThat(hactl("pause", "nobody", "-o", "yaml", REASON).out()).contains("error: not-found");
-        assertThat(hactl("class", "remove", "orders", "none", "-o", "yaml", REASON)
+        assertThat(hactl("traffic-class", "remove", "orders", "none", "-o", "yaml", REASON)
                         .out())
                 .contains("accepted: false");
     }
@@ -158,7 +158,7 @@ class HactlTest {
 
     @Test
     void watchRefreshesAndContinuesWhenUnreachable() {
-        HactlResult twice = hactl("watch", "--count", "2", "--every", "0.1");
+        HactlResult twice = hactl("watch", "--count", "2", "--interval", "0.1");
         assertThat(twice.code()).isZero();
         assertThat(twice.out().split("At ", -1)).hasSize(3);
         assertThat(twice.out()).contains("every 0.1 s").doesNotContain("\u001b[2J");
@@ -168,9 +168,9 @@ class HactlTest {
                 .startsWith("\u001b[H\u001b[2JAt ")
                 .contains("press Ctrl-C to exit");
         assertThat(hactl("watch", "nobody").code()).isEqualTo(ExitCode.NOT_FOUND);
-        assertThat(hactl("watch", "--every", "0").err()).contains("--every: 0.0 (must be 0.1 to 3600 seconds)");
+        assertThat(hactl("watch", "--interval", "0").err()).contains("--interval: 0.0 (must be 0.1 to 3600 seconds)");
         HactlResult unreachable =
-                hactl(Map.of("HA_MASTERS", "127.0.0.1:1"), "", false, "watch", "--count", "2", "--every", "0.1");
+                hactl(Map.of("HA_MASTERS", "127.0.0.1:1"), "", false, "watch", "--count", "2", "--interval", "0.1");
         assertThat(unreachable.code()).isEqualTo(ExitCode.UNREACHABLE);
         assertThat(unreachable.out().split("At ", -1)).hasSize(3);
     }
@@ -234,13 +234,13 @@ class HactlTest {
                 .contains("switchover")
                 .doesNotContain("adoption", "paused");
         assertThat(hactl("log", "--kind", "paused").out()).contains("paused").doesNotContain("switchover");
-        assertThat(hactl("log", "--by", "ALICE").out()).contains("switchover").doesNotContain("adoption");
+        assertThat(hactl("log", "--actor", "ALICE").out()).contains("switchover").doesNotContain("adoption");
         assertThat(hactl("log", "--member", "db-3").out())
                 .contains("switchover")
                 .doesNotContain("adoption");
         assertThat(hactl("log", "--member", "db-2").out()).doesNotContain("switchover");
         assertThat(hactl("log", "--until", "1h").out()).isEqualTo("The audit log has no matching entries.\n");
-        assertThat(hactl("log", "--follow", "--by", "alice").code()).isEqualTo(ExitCode.USAGE);
+        assertThat(hactl("log", "--follow", "--actor", "alice").code()).isEqualTo(ExitCode.USAGE);
     }
 
     @Test
@@ -294,7 +294,7 @@ class HactlTest {
         assertThat(result.code()).isZero();
         assertThat(result.out())
                 .contains("primary db-1, epoch 1, lossless")
-                .containsPattern("db-1 +north +127.0.1.1:3306 +primary +running +open@1")
+                .containsPattern("db-1 +north +127.0.1.1:3306 +primary +running +writable@1")
                 .containsPattern("db-2 +north +127.0.1.2:3306 +replica +running +read-only|fenced@1")
                 .contains("orders-rw -> 127.0.1.1 (ttl 1 s)")
                 .contains("db-1 received 3e11fa47");
@@ -558,7 +558,7 @@ class HactlTest {
     void switchTimeoutExitsWithSix() {
         arbiter.server("orders/db-1").appliesGoals = false;
 
-        HactlResult result = hactl("promote", "orders", "db-3", REASON, "--wait-limit", "1");
+        HactlResult result = hactl("promote", "orders", "db-3", REASON, "--wait-timeout", "1");
 
         assertThat(result.code()).isEqualTo(6);
         assertThat(result.err())
@@ -692,7 +692,7 @@ class HactlTest {
     @Test
     void trafficClassHasOwnDnsName() {
         HactlResult set =
-                hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "replicas", REASON);
+                hactl("traffic-class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "replicas", REASON);
         assertThat(set.out())
                 .contains("traffic class 'marketing' of group 'orders': pinned to db-3, falls back to replicas");
         assertThat(hactl("group", "show", "orders").out())
@@ -704,10 +704,10 @@ class HactlTest {
                 .containsPattern("TRAFFIC_CLASS_UNHEALTHY orders: .*marketing.*db-3.*fallen back to db-2");
         arbiter.server("orders/db-3").state = ServerState.RUNNING;
 
-        assertThat(hactl("class", "set", "orders", "reports", "--follow", "replicas", REASON)
+        assertThat(hactl("traffic-class", "set", "orders", "reports", "--follow", "replicas", REASON)
                         .code())
                 .isZero();
-        assertThat(hactl("class", "remove", "orders", "marketing", REASON).out())
+        assertThat(hactl("traffic-class", "remove", "orders", "marketing", REASON).out())
                 .contains(": removed (before: pinned");
         assertThat(hactl("group", "show", "orders").out())
                 .contains("reports -> 127.0.1.2, 127.0.1.3 (ttl 1 s), follows the replicas")
@@ -755,27 +755,27 @@ class HactlTest {
 
     @Test
     void rejectsInvalidTrafficClass() {
-        assertThat(hactl("class", "set", "orders", "marketing", "--pin", "db-9", REASON)
+        assertThat(hactl("traffic-class", "set", "orders", "marketing", "--pin", "db-9", REASON)
                         .err())
                 .contains("no member 'db-9' in group 'orders' (known: db-1, db-2, db-3)");
-        assertThat(hactl("class", "set", "orders", "marketing", "--follow", "clients", REASON)
+        assertThat(hactl("traffic-class", "set", "orders", "marketing", "--follow", "clients", REASON)
                         .err())
                 .contains("target: 'clients' (must be one of primary, replicas, members)");
-        assertThat(hactl("class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "all", REASON)
+        assertThat(hactl("traffic-class", "set", "orders", "marketing", "--pin", "db-3", "--fallback", "all", REASON)
                         .err())
                 .contains("fallback: 'all' (must be one of none, replicas, any)");
-        assertThat(hactl("class", "set", "orders", "for_sale", "--pin", "db-3", REASON)
+        assertThat(hactl("traffic-class", "set", "orders", "for_sale", "--pin", "db-3", REASON)
                         .err())
                 .contains("trafficClass: name: 'for_sale'");
-        assertThat(hactl("class", "set", "orders", "marketing", "--follow", "members", REASON)
+        assertThat(hactl("traffic-class", "set", "orders", "marketing", "--follow", "members", REASON)
                         .err())
                 .contains("a pinned traffic class needs at least one member");
-        assertThat(hactl("class", "remove", "orders", "marketing", REASON).err())
+        assertThat(hactl("traffic-class", "remove", "orders", "marketing", REASON).err())
                 .contains("group 'orders' has no traffic class 'marketing'");
-        assertThat(hactl("class", "set", "orders", "marketing", "--follow", "primary", "--fallback", "any", REASON)
+        assertThat(hactl("traffic-class", "set", "orders", "marketing", "--follow", "primary", "--fallback", "any", REASON)
                         .code())
                 .isEqualTo(2);
-        assertThat(hactl("class", "set", "orders", "marketing", REASON).code()).isEqualTo(2);
+        assertThat(hactl("traffic-class", "set", "orders", "marketing", REASON).code()).isEqualTo(2);
     }
 
     private String endpointFile(String text) throws IOException {
@@ -824,17 +824,17 @@ class HactlTest {
                 .containsPattern("n-1 +10.1.0.1 +n1 +healthy +\\S+ \\S+ +out +drained +-");
         assertThat(hactl("endpoint", "drain", "web", "s-1", REASON).err())
                 .contains("rejected: no other endpoint of 'web' is healthy");
-        assertThat(hactl("endpoint", "hold", "web", "n-2", "--in", REASON).out())
+        assertThat(hactl("endpoint", "override", "web", "n-2", "--up", REASON).out())
                 .contains("n-2 is forced up; 'web' resolves to n-2, s-1");
-        assertThat(hactl("endpoint", "hold", "web", "n-2", "--in", "--out", REASON)
+        assertThat(hactl("endpoint", "override", "web", "n-2", "--up", "--down", REASON)
                         .code())
                 .isEqualTo(2);
-        assertThat(hactl("endpoint", "hold", "web", "s-1", "--out", REASON).code())
+        assertThat(hactl("endpoint", "override", "web", "s-1", "--down", REASON).code())
                 .isZero();
-        assertThat(hactl("endpoint", "release", "web", "s-1", REASON).code()).isZero();
+        assertThat(hactl("endpoint", "override", "web", "s-1", "--clear", REASON).code()).isZero();
         assertThat(hactl("endpoint", "undrain", "web", "n-1", REASON).out())
                 .contains("n-1 is controlled by health checks again; 'web' resolves to n-1, n-2, s-1");
-        assertThat(hactl("endpoint", "hold", "web", "n-3", REASON).err()).contains("no endpoint 'n-3' in 'web'");
+        assertThat(hactl("endpoint", "override", "web", "n-3", REASON).err()).contains("no endpoint 'n-3' in 'web'");
         assertThat(hactl("log", "web").out()).contains("endpoint-overridden").contains("endpoint-health-changed");
 
         assertThat(hactl("endpoint", "remove", "web", REASON).code()).isZero();

@@ -83,7 +83,7 @@ class ElasticsearchIT {
     private static void verifyPinnedTrafficClass(TestCluster cluster) throws IOException, InterruptedException {
         CommandOutput result = HactlRunner.capture(
                 cluster,
-                "class",
+                "traffic-class",
                 "set",
                 TestCluster.GROUP,
                 TRAFFIC_CLASS,
@@ -109,7 +109,7 @@ class ElasticsearchIT {
 
     private static void verifyTrafficClassRemoval(TestCluster cluster) throws IOException, InterruptedException {
         CommandOutput result = HactlRunner.capture(
-                cluster, "class", "remove", TestCluster.GROUP, TRAFFIC_CLASS, "--reason", "the sale is over");
+                cluster, "traffic-class", "remove", TestCluster.GROUP, TRAFFIC_CLASS, "--reason", "the sale is over");
         assertThat(result.exitCode()).as(result.err()).isZero();
         cluster.api()
                 .await(

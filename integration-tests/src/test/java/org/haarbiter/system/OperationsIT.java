@@ -136,7 +136,7 @@ class OperationsIT {
         assertError(cluster, 5, "nothing", "why", "nothing");
         assertError(cluster, 5, "nothing", "group", "show", "nothing");
         assertError(cluster, 2, "must give a reason", "promote", GROUP, other, "--reason", " ");
-        assertError(cluster, 2, "--wait-limit", "promote", GROUP, other, reason, "--wait-limit", "0");
+        assertError(cluster, 2, "--wait-timeout", "promote", GROUP, other, reason, "--wait-timeout", "0");
         assertError(cluster, 2, "add --yes", "promote", GROUP, other, reason, "--accept-data-loss");
         assertError(cluster, 2, "--masters", "--masters", "127.0.0.1", "status");
         String deadMasters = "127.0.0.1:17397,127.0.0.1:17398";
@@ -324,7 +324,7 @@ class OperationsIT {
         GroupView evacuated = recover(cluster);
         assertThat(siteOf(evacuated, evacuated.primary())).isNotEqualTo(site);
         assertRejected(cluster, "is evacuated", "switchover", GROUP, "--to", before.primary(), REASON);
-        assertThat(hactlOk(cluster, "return", site, "--yes", REASON)).contains("1/1  " + GROUP);
+        assertThat(hactlOk(cluster, "failback", site, "--yes", REASON)).contains("1/1  " + GROUP);
         assertThat(recover(cluster).primary()).isEqualTo(before.primary());
     }
 

@@ -142,7 +142,7 @@ public final class SiteViewBuilder {
         String suffix = stopped ? ", and no more groups are being moved." : ".";
         return switch (evacuation.stage()) {
             case EVACUATING, STOPPED ->
-                Remedy.run("To bring the groups back", "return " + name)
+                Remedy.run("To bring the groups back", "failback " + name)
                         .problem(
                                 ProblemCode.SITE_EVACUATED,
                                 Severity.WARNING,
@@ -150,7 +150,7 @@ public final class SiteViewBuilder {
                                         + evacuation.movedGroups().size() + " group(s) have left, " + remaining
                                         + (remaining == 1 ? " is" : " are") + " still there" + suffix);
             case FAILING_BACK, FAILBACK_STOPPED ->
-                Remedy.run("To leave the groups where they are", "return " + name + " --stay")
+                Remedy.run("To leave the groups where they are", "failback " + name + " --stay")
                         .problem(
                                 ProblemCode.SITE_EVACUATED,
                                 Severity.WARNING,

@@ -57,7 +57,7 @@ final class MemberCommands {
         for (Map.Entry<String, TrafficClass> entry : group.dns().classes().entrySet()) {
             if (entry.getValue().pinnedMembers().contains(name)) {
                 return CommandOutcome.rejected(name + " cannot be removed: traffic class '" + entry.getKey()
-                        + "' is pinned to it (first: hactl class remove " + group.name() + " " + entry.getKey()
+                        + "' is pinned to it (first: hactl traffic-class remove " + group.name() + " " + entry.getKey()
                         + " --reason ...)");
             }
         }

@@ -111,7 +111,7 @@ public final class SiteCommands {
             case STOP ->
                 "no further groups will be moved for site " + site
                         + (current != null && current.stage().avoidsSite()
-                                ? "; its members are still promoted only if there is no other candidate (to end that: hactl return "
+                                ? "; its members are still promoted only if there is no other candidate (to end that: hactl failback "
                                         + site + " --reason ...)"
                                 : "");
             case FAILBACK ->

@@ -81,7 +81,7 @@ public final class SwitchoverInitiator {
                 && !snapshot.isAvoided(group.primaryMember().site())) {
             return CommandOutcome.rejected(
                     name + " is in site " + site + ", which is evacuated: the group would leave it again"
-                            + " (hactl return " + site + " --reason ... ends that)");
+                            + " (hactl failback " + site + " --reason ... ends that)");
         }
         String olderReplicas = olderReplicas(snapshot, candidate);
         if (olderReplicas != null) {

@@ -126,7 +126,7 @@ public record EndpointGroup(
                 ? null
                 : "no other endpoint of '" + name
                         + "' is healthy, and the name must resolve to at least one (fix another, or force"
-                        + " one up: hactl endpoint hold " + name + " " + alternative + " --in --reason ...)";
+                        + " one up: hactl endpoint override " + name + " " + alternative + " --up --reason ...)";
     }
 
     private @Nullable String allExcludedProblem() {

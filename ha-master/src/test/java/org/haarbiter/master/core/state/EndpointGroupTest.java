@@ -160,7 +160,7 @@ class EndpointGroupTest {
         EndpointGroup group = threeEndpoints().withHealthy("a");
         assertThat(group.overrideProblem("a", EndpointGroupFixture.override(OverrideMode.DRAINED)))
                 .contains("no other endpoint of 'web' is healthy")
-                .contains("hactl endpoint hold web b --in --reason ...");
+                .contains("hactl endpoint override web b --up --reason ...");
         assertThat(group.overrideProblem("b", EndpointGroupFixture.override(OverrideMode.DRAINED)))
                 .isNull();
         assertThat(group.withOverride("b", EndpointGroupFixture.override(OverrideMode.FORCED_UP))

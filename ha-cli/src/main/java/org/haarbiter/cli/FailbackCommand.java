@@ -6,12 +6,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 @Command(
-        name = "return",
+        name = "failback",
         description = {
             "Ends the evacuation of a site, and switches the evacuated groups back to their previous primaries."
                     + " Prompts for confirmation."
         })
-final class ReturnCommand extends RelocationCommand {
+final class FailbackCommand extends RelocationCommand {
     @Option(names = "--stay", description = "Only end the evacuation; every group stays where it is.")
     private boolean stay;
 

@@ -11,16 +11,16 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
-        name = "class",
+        name = "traffic-class",
         description = {
             "Manages traffic classes. A class gives some clients of a group their own DNS name, with a rule for which members it resolves to. hactl"
                     + " group show lists a group's classes."
         },
-        subcommands = {ClassCommand.Set.class, ClassCommand.Remove.class})
-final class ClassCommand extends ParentCommand {
+        subcommands = {TrafficClassCommand.Set.class, TrafficClassCommand.Remove.class})
+final class TrafficClassCommand extends ParentCommand {
 
-    ClassCommand() {
-        super("missing subcommand: hactl class set GROUP NAME, or hactl class remove GROUP NAME");
+    TrafficClassCommand() {
+        super("missing subcommand: hactl traffic-class set GROUP NAME, or hactl traffic-class remove GROUP NAME");
     }
 
     private static final String NAME = "The class name, which is also its DNS name relative to the zone.";
