@@ -225,6 +225,7 @@ public abstract class DnsProviderContract {
         assertThat(provider().readBack(desired, TIMEOUT)).isNotEmpty().allSatisfy(result -> {
             assertThat(result.state()).isEqualTo(State.DIFFERS);
             assertThat(result.detail()).contains(fragments);
+            assertThat(result.differences()).isNotEmpty();
         });
     }
 

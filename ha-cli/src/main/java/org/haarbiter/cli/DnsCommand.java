@@ -107,6 +107,9 @@ final class DnsCommand extends ArbiterCommand {
             for (DnsNamesView.Server server : group.dns().servers()) {
                 if (server.state().equals("unreachable")) {
                     lines.add(group.group() + "  " + server.server() + "  unreachable: " + server.detail());
+                } else if (server.state().equals("differs")
+                        && server.differences().isEmpty()) {
+                    lines.add(group.group() + "  " + server.server() + "  differs: " + server.detail());
                 }
                 for (DnsNamesView.Difference difference : server.differences()) {
                     lines.add(group.group() + "  " + server.server() + "  " + difference.name() + "  desired: "

@@ -183,7 +183,7 @@ public final class ZoneFileProvider implements DnsProvider {
         }
         try {
             RecordComparison comparison = block.compare(new GroupRecords(zone, desired, EPOCH_TTL_SECONDS));
-            return new VerificationResult(location, comparison.state(), comparison.detail());
+            return new VerificationResult(location, comparison.state(), comparison.detail(), comparison.differences());
         } catch (IllegalArgumentException e) {
             return new VerificationResult(
                     location, VerificationResult.State.DIFFERS, "invalid records: " + e.getMessage());
