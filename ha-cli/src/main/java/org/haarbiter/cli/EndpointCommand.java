@@ -277,9 +277,9 @@ final class EndpointCommand extends ParentCommand {
                 return AdminCommand.OverrideEndpoint::new;
             }
             if (options.clear) {
- return AdminCommand.ClearEndpointOverride::new;
-}
- return options.up && !options.down
+                return AdminCommand.ClearEndpointOverride::new;
+            }
+            return options.up && !options.down
                     ? AdminCommand.OverrideEndpointUp::new
                     : AdminCommand.OverrideEndpointDown::new;
         }

@@ -211,7 +211,10 @@ public final class Hactl implements Runnable {
 
     /** The name of a command on the command line. */
     static String commandName(Class<?> command) {
-        return command.getSimpleName().replace("Command", "").replaceAll("(?<=.)(?=[A-Z])", "-").toLowerCase(Locale.ROOT);
+        return command.getSimpleName()
+                .replace("Command", "")
+                .replaceAll("(?<=.)(?=[A-Z])", "-")
+                .toLowerCase(Locale.ROOT);
     }
 
     /** A command line parser with all commands. */

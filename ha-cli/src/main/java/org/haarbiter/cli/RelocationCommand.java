@@ -166,9 +166,7 @@ abstract class RelocationCommand extends ArbiterCommand {
                         rows.isEmpty()
                                 ? "no group has to be moved"
                                 : hactl().printer()
-                                        .table(
-                                                List.of("GROUP", "PRIORITY", "PRIMARY", "TARGET", "BLOCKED BY"),
-                                                rows)
+                                        .table(List.of("GROUP", "PRIORITY", "PRIMARY", "TARGET", "BLOCKED BY"), rows)
                                         .stripTrailing());
     }
 

@@ -45,8 +45,7 @@ final class TopologyCommand extends ArbiterCommand {
         for (MemberView member : view.members()) {
             addSubtree(view, member, 0, rows, visited);
         }
-        out().print(printer.table(
-                List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "REPLICATION", "LAG"), rows));
+        out().print(printer.table(List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "REPLICATION", "LAG"), rows));
         if (primaryTreeSize > 0 && primaryTreeSize < rows.size()) {
             out().println((rows.size() - primaryTreeSize) + " of " + rows.size()
                     + " are not in the replication tree of the primary, " + view.primary());

@@ -54,8 +54,9 @@ class EvacuateTest {
         assertThat(evacuated.out()).contains("  1/2  orders: db-3 is writable");
         assertThat(evacuated.code()).isEqualTo(ExitCode.INCOMPLETE);
         assertThat(evacuated.err())
-                .isEqualTo("hactl: 1 group(s) have not moved yet; the masters will move them as soon as possible: items (it has no"
-                        + " member outside north)\n");
+                .isEqualTo(
+                        "hactl: 1 group(s) have not moved yet; the masters will move them as soon as possible: items (it has no"
+                                + " member outside north)\n");
         assertThat(hactl("status").out())
                 .containsPattern(
                         "SITE_EVACUATED north: .*alice@desk: work on the power. 1 group.* have left, 1 is still")
@@ -81,7 +82,8 @@ class EvacuateTest {
         assertThat(hactl("evacuate", "north", "--stop", REASON).err()).contains("already");
         JsonNode site = hactl("evacuate", "north", "--dry-run", "-o", "json").json();
         assertThat(site.at("/evacuation/stage").asText()).isEqualTo("stopped");
-        assertThat(hactl("failback", "north", "--stay", REASON).out()).contains("every group keeps its current primary");
+        assertThat(hactl("failback", "north", "--stay", REASON).out())
+                .contains("every group keeps its current primary");
         assertThat(hactl("status").out()).containsPattern("orders +mysql +[a-z]+ +db-3");
         assertThat(hactl("failback", "north", "--yes", REASON).err()).contains("rejected: site north is not evacuated");
     }

@@ -85,8 +85,7 @@ class GroupApplyTest {
         assertThat(settings.at("/policy/priority").asInt()).isEqualTo(1);
         assertThat(settings.at("/trafficClasses/0/pins/0").asText()).isEqualTo("db-3");
         assertThat(hactl("log", "orders").out()).contains("as it was agreed");
-        assertThat(hactl("group", "apply", "-f", file, REASON).out())
-                .isEqualTo("2 group(s): 0 changed, 2 unchanged\n");
+        assertThat(hactl("group", "apply", "-f", file, REASON).out()).isEqualTo("2 group(s): 0 changed, 2 unchanged\n");
     }
 
     @Test
@@ -133,8 +132,7 @@ class GroupApplyTest {
                 .contains("a.yaml:2: groups.orders.durability: safe (must be one of lossless, bounded, available)")
                 .contains("a.yaml:2: groups.orders.prioriti: unknown (did you mean priority?)")
                 .contains("a.yaml:4: groups.items.priority: 10 (must be 1 to 9)")
-                .contains(
-                        "a.yaml:6: groups.items.traffic-classes.m.follow: replicas (must not be combined with pin)")
+                .contains("a.yaml:6: groups.items.traffic-classes.m.follow: replicas (must not be combined with pin)")
                 .contains("a.yaml:7: groups.items.traffic-classes.n.fallback: any (only valid with pin")
                 .contains("b.yaml:3: groups.accounts_: 'accounts_' (must not contain '_'")
                 .contains("b.yaml:3: groups.accounts_.durability: bounded (needs max-lag-millis");
@@ -174,7 +172,8 @@ class GroupApplyTest {
 
         assertThat(result.code()).isEqualTo(1);
         assertThat(result.out())
-                .contains("  ! rejected: max-lag-millis must be at least").contains(", got 100;")
+                .contains("  ! rejected: max-lag-millis must be at least")
+                .contains(", got 100;")
                 .contains("2 group(s): 1 changed, 0 unchanged, 1 rejected");
         assertThat(hactl("group", "apply", "-f", file, "--dry-run", "-o", "json")
                         .json()

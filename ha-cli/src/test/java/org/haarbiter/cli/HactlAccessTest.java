@@ -175,7 +175,8 @@ class HactlAccessTest {
                     "--token-file",
                     file.toString());
             assertThat(result.code()).isEqualTo(ExitCode.UNREACHABLE);
-            assertThat(lines.poll(1, TimeUnit.MINUTES)).endsWith("not an SSL/TLS record (TLS is enabled on only one side)");
+            assertThat(lines.poll(1, TimeUnit.MINUTES))
+                    .endsWith("not an SSL/TLS record (TLS is enabled on only one side)");
         } finally {
             log.setFilter(null);
         }

@@ -234,7 +234,9 @@ class HactlTest {
                 .contains("switchover")
                 .doesNotContain("adoption", "paused");
         assertThat(hactl("log", "--kind", "paused").out()).contains("paused").doesNotContain("switchover");
-        assertThat(hactl("log", "--actor", "ALICE").out()).contains("switchover").doesNotContain("adoption");
+        assertThat(hactl("log", "--actor", "ALICE").out())
+                .contains("switchover")
+                .doesNotContain("adoption");
         assertThat(hactl("log", "--member", "db-3").out())
                 .contains("switchover")
                 .doesNotContain("adoption");
@@ -309,7 +311,8 @@ class HactlTest {
         assertThat(result.out())
                 .contains("healthy: db-1 is writable at epoch 1")
                 .contains("lossless: every commit of db-1 waits for 1 of 2 replicas")
-                .contains("triggers an automatic failover to one of db-2, db-3; this tolerates the loss of 0 replica(s)")
+                .contains(
+                        "triggers an automatic failover to one of db-2, db-3; this tolerates the loss of 0 replica(s)")
                 .containsPattern("PRIMARY_DEAD +skipped")
                 .contains("When the primary's process exits, a replica is promoted.");
     }
@@ -464,7 +467,8 @@ class HactlTest {
         assertThat(show.out())
                 .containsPattern("db-3 +north +127.0.1.3:3306 +fenced +running")
                 .containsPattern("MEMBER_OUT_OF_SERVICE db-3: .*planned work.\n.*hactl unfence orders db-3 --reason");
-        assertThat(hactl("log", "orders").out()).contains("member-fenced", "db-3 is out of sync and no longer counts as a sync replica");
+        assertThat(hactl("log", "orders").out())
+                .contains("member-fenced", "db-3 is out of sync and no longer counts as a sync replica");
         assertThat(hactl("dns", "orders").out()).contains("127.0.1.2").doesNotContain("127.0.1.3");
         assertThat(hactl("promote", "orders", "db-3", REASON).err())
                 .contains("(hactl unfence orders db-3 --reason ... ends it)");
@@ -473,8 +477,7 @@ class HactlTest {
 
         assertThat(hactl("unfence", "orders", "db-3", REASON).code()).isZero();
         assertThat(hactl("group", "show", "orders").out()).containsPattern("db-3 +north +127.0.1.3:3306 +replica");
-        assertThat(hactl("unfence", "orders", "db-3", REASON).err())
-                .contains("is not fenced by an operator");
+        assertThat(hactl("unfence", "orders", "db-3", REASON).err()).contains("is not fenced by an operator");
     }
 
     @Test
@@ -597,7 +600,8 @@ class HactlTest {
         assertThat(unconfirmed.err()).contains("Type orders to continue").contains("not confirmed; nothing was done");
         HactlResult confirmed = hactl(environment, "orders\n", true, command);
         assertThat(confirmed.code()).as(confirmed.err()).isZero();
-        assertThat(hactl("log", "orders", "--limit", "1").out()).contains("an operator accepted that acknowledged writes");
+        assertThat(hactl("log", "orders", "--limit", "1").out())
+                .contains("an operator accepted that acknowledged writes");
     }
 
     @Test
@@ -707,7 +711,8 @@ class HactlTest {
         assertThat(hactl("traffic-class", "set", "orders", "reports", "--follow", "replicas", REASON)
                         .code())
                 .isZero();
-        assertThat(hactl("traffic-class", "remove", "orders", "marketing", REASON).out())
+        assertThat(hactl("traffic-class", "remove", "orders", "marketing", REASON)
+                        .out())
                 .contains(": removed (before: pinned");
         assertThat(hactl("group", "show", "orders").out())
                 .contains("reports -> 127.0.1.2, 127.0.1.3 (ttl 1 s), follows the replicas")
@@ -770,12 +775,23 @@ class HactlTest {
         assertThat(hactl("traffic-class", "set", "orders", "marketing", "--follow", "members", REASON)
                         .err())
                 .contains("a pinned traffic class needs at least one member");
-        assertThat(hactl("traffic-class", "remove", "orders", "marketing", REASON).err())
+        assertThat(hactl("traffic-class", "remove", "orders", "marketing", REASON)
+                        .err())
                 .contains("group 'orders' has no traffic class 'marketing'");
-        assertThat(hactl("traffic-class", "set", "orders", "marketing", "--follow", "primary", "--fallback", "any", REASON)
+        assertThat(hactl(
+                                "traffic-class",
+                                "set",
+                                "orders",
+                                "marketing",
+                                "--follow",
+                                "primary",
+                                "--fallback",
+                                "any",
+                                REASON)
                         .code())
                 .isEqualTo(2);
-        assertThat(hactl("traffic-class", "set", "orders", "marketing", REASON).code()).isEqualTo(2);
+        assertThat(hactl("traffic-class", "set", "orders", "marketing", REASON).code())
+                .isEqualTo(2);
     }
 
     private String endpointFile(String text) throws IOException {
@@ -795,8 +811,9 @@ class HactlTest {
     void setsChecksOverridesAndRemovesEndpoints() throws IOException {
         assertThat(hactl("endpoint", "list").out()).contains("No endpoint groups");
         assertThat(hactl("endpoint", "set", "web", endpointFile(WEB), REASON).out())
-                .contains("set: n-1 10.1.0.1 in n1, n-2 10.1.0.2 in n1, s-1 2001:db8::1 in s1; all of the healthy endpoints,"
-                        + " at least 1; HTTP port 8080 /up, status 200 to 399, body with 'ok' every 2000 ms");
+                .contains(
+                        "set: n-1 10.1.0.1 in n1, n-2 10.1.0.2 in n1, s-1 2001:db8::1 in s1; all of the healthy endpoints,"
+                                + " at least 1; HTTP port 8080 /up, status 200 to 399, body with 'ok' every 2000 ms");
         assertThat(hactl("endpoint", "list").out()).containsPattern("web +0/3 +n-1, n-2, s-1 +all +HTTP port 8080 /up");
         assertThat(hactl("endpoint", "show", "web").out())
                 .contains("ENDPOINT_UNCHECKED web: n-1 (10.1.0.1)")
@@ -807,9 +824,8 @@ class HactlTest {
         assertThat(show.code()).as(show.err()).isZero();
         assertThat(show.out())
                 .contains("Endpoints web, mode all, min-healthy 1, TTL 5 s")
-                .contains(
-                        "Check: HTTP port 8080 /up, status 200 to 399, body with 'ok', every 2000 ms, timeout"
-                                + " 1000 ms, rise 2, fall 3")
+                .contains("Check: HTTP port 8080 /up, status 200 to 399, body with 'ok', every 2000 ms, timeout"
+                        + " 1000 ms, rise 2, fall 3")
                 .contains("ENDPOINT_UNHEALTHY web: n-2 (10.1.0.2) is unhealthy: m1: connecting: refused")
                 .containsPattern("ENDPOINT_CAPACITY_EXCEEDED web: .*900, 100 more")
                 .containsPattern("n-1 +10.1.0.1 +n1 +healthy +\\S+ \\S+ +in +- +\\d+\\.\\d % +m1 healthy")
@@ -831,7 +847,9 @@ class HactlTest {
                 .isEqualTo(2);
         assertThat(hactl("endpoint", "override", "web", "s-1", "--down", REASON).code())
                 .isZero();
-        assertThat(hactl("endpoint", "override", "web", "s-1", "--clear", REASON).code()).isZero();
+        assertThat(hactl("endpoint", "override", "web", "s-1", "--clear", REASON)
+                        .code())
+                .isZero();
         assertThat(hactl("endpoint", "undrain", "web", "n-1", REASON).out())
                 .contains("n-1 is controlled by health checks again; 'web' resolves to n-1, n-2, s-1");
         assertThat(hactl("endpoint", "override", "web", "n-3", REASON).err()).contains("no endpoint 'n-3' in 'web'");

@@ -156,8 +156,7 @@ class ImportSentinelTest {
                 .contains("rejected: orders: group 'orders' is already adopted, with primary db-1 (127.0.1.1:3306;")
                 .contains("IMPORT_REJECTED my_cache: ")
                 .containsPattern("rejected: my_cache: .*must not contain '_'");
-        assertThat(result.err())
-                .contains("rejected: my_cache, orders, twin, twins (1 of 5 groups are now registered)");
+        assertThat(result.err()).contains("rejected: my_cache, orders, twin, twins (1 of 5 groups are now registered)");
     }
 
     @Test
@@ -381,7 +380,9 @@ class ImportSentinelTest {
         sentinel.password = "secret";
         HactlResult none = importOffline();
         assertThat(none.code()).isEqualTo(ExitCode.USAGE);
-        assertThat(none.err()).contains("requires authentication, and no credentials were given").contains("--credentials-file");
+        assertThat(none.err())
+                .contains("requires authentication, and no credentials were given")
+                .contains("--credentials-file");
 
         Path file = directory.resolve("sentinel.yaml");
         Files.writeString(file, "user: default\npassword: wrong\n");

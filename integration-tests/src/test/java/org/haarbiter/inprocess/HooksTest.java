@@ -122,8 +122,7 @@ class HooksTest {
         arbiter.server("a").kill();
         arbiter.awaitPrimary("a");
         arbiter.await("its end on record", () -> !eventMessages("hook-finished").isEmpty());
-        assertThat(eventMessages("hook-finished").get(0))
-                .contains("timed out after 5000 ms and was killed", "waiting");
+        assertThat(eventMessages("hook-finished").get(0)).contains("timed out after 5000 ms and was killed", "waiting");
         assertThat(recentEvents())
                 .extracting(AuditEvent::kind)
                 .containsSubsequence("switch-completed", "hook-finished");

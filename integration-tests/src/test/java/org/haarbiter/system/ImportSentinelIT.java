@@ -179,7 +179,8 @@ class ImportSentinelIT {
                 "--priority",
                 "3");
         assertThat(result.exitCode()).as(result.combined()).isZero();
-        assertThat(result.out()).contains("applied: group '" + CACHE + "' will be adopted, available, priority 3, once");
+        assertThat(result.out())
+                .contains("applied: group '" + CACHE + "' will be adopted, available, priority 3, once");
         String missing = server(1) + ", " + server(2) + ", " + server(3);
         CommandOutput show = HactlRunner.capture(cluster, "group", "show", CACHE);
         System.out.println(show.combined());
@@ -320,7 +321,8 @@ class ImportSentinelIT {
             CommandOutput noLogin = hactlWithoutMasters(
                     "import", "sentinel", authSentinel.address().toString());
             assertThat(noLogin.exitCode()).isEqualTo(2);
-            assertThat(noLogin.err()).contains(authSentinel.address() + " requires authentication, and no credentials were given");
+            assertThat(noLogin.err())
+                    .contains(authSentinel.address() + " requires authentication, and no credentials were given");
             Path wrongCredentials = writeCredentials(workDir.resolve("wrong.yaml"), "default", "guess");
             CommandOutput rejected = hactlWithoutMasters(
                     "import",

@@ -238,7 +238,14 @@ class IntegrationsIT {
             servers.put(shopAddress(2), serve(shopAddress(2), port));
             awaitOnAllServers(cluster, name, "A", shopAddress(2));
             assertHactlPrints(
-                    cluster, "a is controlled by health checks again", "endpoint", "undrain", "shop", "a", "--reason", "done");
+                    cluster,
+                    "a is controlled by health checks again",
+                    "endpoint",
+                    "undrain",
+                    "shop",
+                    "a",
+                    "--reason",
+                    "done");
             awaitOnAllServers(cluster, name, "A", shopAddress(1), shopAddress(2));
             assertThat(HactlRunner.capture(cluster, "log", "shop").out())
                     .contains("b is unhealthy", "clients are no longer sent to it", "new kernel");

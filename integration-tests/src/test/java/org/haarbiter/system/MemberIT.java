@@ -47,12 +47,17 @@ class MemberIT {
             CommandOutput result = load.get();
             System.out.println("MEMBER: " + result.combined().strip());
             assertThat(result.exitCode()).as(result.combined()).isZero();
-            assertThat(result.out()).contains(" 0 older than the required version").doesNotContain(" 0.0 % of them");
+            assertThat(result.out())
+                    .contains(" 0 older than the required version")
+                    .doesNotContain(" 0.0 % of them");
             CommandOutput verdict = fleet.runCommand("verify", "--wait", "120", "--ledger", ledger);
             System.out.println("MEMBER: " + verdict.combined().strip());
             assertThat(verdict.exitCode()).as(verdict.combined()).isZero();
             assertThat(verdict.out())
-                    .contains(" 0 lost, ", " 0 with two members; ", "all settled; 0 stale in derived stores; longest gap: group members")
+                    .contains(
+                            " 0 lost, ",
+                            " 0 with two members; ",
+                            "all settled; 0 stale in derived stores; longest gap: group members")
                     .doesNotStartWith("0 bindings acknowledged");
             assertThat(get(fleet, "/members?platform=p1")).contains("\"platform\":\"p1\"");
             assertThat(get(fleet, "/members?platform=")).contains("must be ?platform=PLATFORM");

@@ -72,7 +72,16 @@ class MultiClusterIT {
                     .containsPattern("west +members +mariadb");
             assertThat(hactl(2, "master", "list").err()).contains("give --cluster with one of east, west");
             hactl(0, "group", "set", TestCluster.GROUP, "--priority", "1", "--reason", "it matters");
-            hactl(0, "traffic-class", "set", TestCluster.GROUP, "reports", "--follow", "replicas", "--reason", "for reports");
+            hactl(
+                    0,
+                    "traffic-class",
+                    "set",
+                    TestCluster.GROUP,
+                    "reports",
+                    "--follow",
+                    "replicas",
+                    "--reason",
+                    "for reports");
             verifyOtherConsoleShowsGroup();
 
             try (WriteWorkload load = WriteWorkload.start(

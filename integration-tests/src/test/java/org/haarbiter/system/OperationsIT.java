@@ -338,7 +338,8 @@ class OperationsIT {
         CompletableFuture<Void> supervisor = CompletableFuture.runAsync(() -> supervise(victim));
         assertThat(hactlOk(cluster, "drill", GROUP, "--kill", "--yes", REASON)).contains("lossless", "drill passed");
         supervisor.join();
-        assertThat(hactlOk(cluster, "why", GROUP)).contains("last successful switch", "took over from " + victim.name());
+        assertThat(hactlOk(cluster, "why", GROUP))
+                .contains("last successful switch", "took over from " + victim.name());
     }
 
     /** Starts the server again once it has ended, as its service would. */
@@ -606,7 +607,8 @@ class OperationsIT {
         assertError(cluster, 1, "the agent of " + retired.name() + " still reports", remove);
         cluster.agent(retired.name()).terminate();
         retired.terminate();
-        assertThat(retryUntilAccepted(cluster, remove).out()).contains(retired.name() + " is no longer a member of group");
+        assertThat(retryUntilAccepted(cluster, remove).out())
+                .contains(retired.name() + " is no longer a member of group");
         // Not that the rest is whole: a failover by hand may have left a write on the old primary that nobody
         // acknowledged.
         cluster.api()

@@ -40,7 +40,11 @@ class SharedAgentIT {
                     new ProcessBuilder(TestCluster.launcher("ha-agent"), "--config", directory.toString(), "--check"));
             assertThat(result.exitCode()).isEqualTo(2);
             assertThat(result.combined())
-                    .contains("b-3.yaml: no errors", "broken.yaml", "twin.yaml: address: ", "is already used by a-1.yaml");
+                    .contains(
+                            "b-3.yaml: no errors",
+                            "broken.yaml",
+                            "twin.yaml: address: ",
+                            "is already used by a-1.yaml");
 
             systemd.start();
             cluster.api().awaitRecovered("a", MEMBERS, TIMEOUT);
@@ -91,7 +95,9 @@ class SharedAgentIT {
             systemd.freeze();
             // Two of its servers are gone, and of those it can't be sure.
             systemd.await("hook watchdog 1");
-            assertThat(Files.readString(log).lines().filter(line -> line.contains("] the stop hook fenced the server in")))
+            assertThat(Files.readString(log)
+                            .lines()
+                            .filter(line -> line.contains("] the stop hook fenced the server in")))
                     .as("primaries that the hook fenced")
                     .hasSizeGreaterThanOrEqualTo(3);
             systemd.await("ready");

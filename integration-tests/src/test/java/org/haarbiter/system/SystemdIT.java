@@ -77,7 +77,11 @@ class SystemdIT {
                             .isLessThan(LEASE_MILLIS);
                 }
                 assertThat(host.runChecked("journalctl -u ha-agent@db1 --output=cat"))
-                        .contains("result signal", "Watchdog timeout", "result watchdog", "the stop hook fenced the server");
+                        .contains(
+                                "result signal",
+                                "Watchdog timeout",
+                                "result watchdog",
+                                "the stop hook fenced the server");
             } finally {
                 if (client != null) {
                     client.destroyForcibly();
@@ -159,8 +163,7 @@ class SystemdIT {
                     FakeSystemd systemd = new FakeSystemd(primary.name(), settings, workDir.resolve("systemd"))) {
                 // An agent that opened its server less than a lease ago would fence it before it stops.
                 load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
-                assertThat(agentLossProtection(cluster))
-                        .contains("not fenced in time", "no service manager fences it");
+                assertThat(agentLossProtection(cluster)).contains("not fenced in time", "no service manager fences it");
                 verifyUpgradeFailsNoWrite(cluster, load, systemd, primary);
                 verifyHungAgentFencesServer(cluster, load, systemd, primary);
             }

@@ -47,8 +47,8 @@ import org.xbill.DNS.Type;
 class Rfc2136ProviderTest {
 
     private static final String SECRET = "c2VjcmV0IG9mIHRoZSB0ZXN0cyBvbmx5IQ==";
-    /** Where no answer that counts comes. */
-    private static final Duration SHORT_TIMEOUT = Duration.ofMillis(900);
+    /** For tests in which no valid response arrives. Long enough for the invalid one to arrive on a busy machine. */
+    private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(2);
 
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final DesiredRecords DESIRED = new DesiredRecords(

@@ -78,12 +78,10 @@ class StatusListenerTest {
         assertThat(body.at("/writableEpoch").asLong()).isEqualTo(3);
         leaseValid.set(false);
         assertThat(request("GET", "/primary").statusCode()).isEqualTo(503);
-        assertThat(body("/primary").at("/reason").asText())
-                .isEqualTo("the lease for epoch 3 has expired");
+        assertThat(body("/primary").at("/reason").asText()).isEqualTo("the lease for epoch 3 has expired");
         leaseValid.set(true);
         now.set(2_500_000_000L);
-        assertThat(body("/primary").at("/reason").asText())
-                .isEqualTo("the agent last probed its server 2500 ms ago");
+        assertThat(body("/primary").at("/reason").asText()).isEqualTo("the agent last probed its server 2500 ms ago");
         assertThat(request("GET", "/liveness").statusCode()).isEqualTo(503);
     }
 

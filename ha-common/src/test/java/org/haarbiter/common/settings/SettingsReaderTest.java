@@ -196,8 +196,9 @@ class SettingsReaderTest {
         Files.writeString(file, "user: arbiter\npassword: hunter2\n");
         Files.setPosixFilePermissions(file, java.nio.file.attribute.PosixFilePermissions.fromString("rw-r-----"));
         assertThatThrownBy(() -> Credentials.read(file))
-                .hasMessage(file + ": permissions rw-r----- (must be rw------- or r--------: it contains a secret; run: "
-                        + "chmod 600 " + file + ")");
+                .hasMessage(
+                        file + ": permissions rw-r----- (must be rw------- or r--------: it contains a secret; run: "
+                                + "chmod 600 " + file + ")");
         Files.setPosixFilePermissions(file, java.nio.file.attribute.PosixFilePermissions.fromString("r--------"));
         assertThat(Credentials.read(file)).isEqualTo(new Credentials("arbiter", "hunter2"));
         assertThat(Credentials.read(file)).hasToString("Credentials[user=arbiter]");

@@ -494,8 +494,7 @@ class TlsContextTest {
                 pkcs1Key + ": RSA PRIVATE KEY (must be PRIVATE KEY, that is PKCS #8 and unencrypted");
         assertLoadFails(
                 certificate, damaged, ca, damaged + ": damaged or unknown private key (must be EC, RSA or Ed25519)");
-        assertLoadFails(
-                certificate, agentFiles.key(), ca, agentFiles.key() + ": does not match " + certificate);
+        assertLoadFails(certificate, agentFiles.key(), ca, agentFiles.key() + ": does not match " + certificate);
     }
 
     @Test
@@ -517,8 +516,8 @@ class TlsContextTest {
                 .isTrue();
         assertThatThrownBy(() -> SettingsReader.text("t", "tls:\n  certificate: a\n  verify-host: false\n")
                         .read(root -> Objects.requireNonNull(TlsSettings.read(root.section("tls")))))
-                .hasMessage("t:2: tls.key: missing (must be a file path)\n"
-                        + "t:2: tls.ca: missing (must be a file path)");
+                .hasMessage(
+                        "t:2: tls.key: missing (must be a file path)\n" + "t:2: tls.ca: missing (must be a file path)");
     }
 
     private static void assertLoadFails(Path certificate, Path key, Path ca, String message) {

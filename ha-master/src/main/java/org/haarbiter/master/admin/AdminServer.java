@@ -204,7 +204,8 @@ public final class AdminServer implements AutoCloseable {
         } catch (RuntimeException | IOException e) {
             LOG.error("{} {}", request.method(), request.uri(), e);
             return errorReply(
-                    request, new AdminException(Kind.INTERNAL_ERROR, "internal error in the master, see its log: " + e));
+                    request,
+                    new AdminException(Kind.INTERNAL_ERROR, "internal error in the master, see its log: " + e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return errorReply(request, new AdminException(Kind.INTERNAL_ERROR, "this master is stopping"));

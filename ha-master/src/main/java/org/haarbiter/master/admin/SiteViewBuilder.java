@@ -35,7 +35,7 @@ public final class SiteViewBuilder {
         TreeSet<String> known = new TreeSet<>(state.sites().keySet());
         state.groups().values().forEach(group -> group.members().values().forEach(member -> known.add(member.site())));
         if (!known.contains(name)) {
-            throw AdminException.notFound("no member of any group is in a site '" + name + "' (known: "
+            throw AdminException.notFound("no member of any group is in site '" + name + "' (known: "
                     + (known.isEmpty() ? "none" : String.join(", ", known)) + ")");
         }
     }

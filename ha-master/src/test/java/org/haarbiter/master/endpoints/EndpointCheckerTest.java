@@ -306,7 +306,8 @@ class EndpointCheckerTest {
                     .write("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nok".getBytes(StandardCharsets.US_ASCII));
             drainUntilClosed(socket);
         });
-        awaitUnhealthy(check(Kind.HTTP, port), "timed out after 300 ms, reading the body of a response with status 200");
+        awaitUnhealthy(
+                check(Kind.HTTP, port), "timed out after 300 ms, reading the body of a response with status 200");
         // Whoever looks for a text has seen enough once it is there.
         assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "ok")).healthy())
                 .isTrue();

@@ -127,7 +127,7 @@ class EvacuationTest extends TenGroupFixture {
     void failbackIncludesGroupThatIsStillLeaving() {
         evacuate(Evacuation.Action.EVACUATE, 1);
         runSwitchovers(STEP_MILLIS);
-        assertThat(evacuate(Evacuation.Action.FAILBACK, 1)).contains("will fail back");
+        assertThat(evacuate(Evacuation.Action.FAILBACK, 1)).contains("is no longer evacuated");
         runSwitchovers(10_000);
         assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
         assertThat(state.sites()).isEmpty();

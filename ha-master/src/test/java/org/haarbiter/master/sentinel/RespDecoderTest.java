@@ -60,7 +60,8 @@ class RespDecoderTest {
         EmbeddedChannel first = connection();
         send(first, PARTIAL_COMMAND);
         EmbeddedChannel second = connection();
-        assertThatThrownBy(() -> send(second, PARTIAL_COMMAND)).hasMessageContaining("too many clients with incomplete commands");
+        assertThatThrownBy(() -> send(second, PARTIAL_COMMAND))
+                .hasMessageContaining("too many clients with incomplete commands");
         EmbeddedChannel third = connection();
         send(third, "PING\r\n");
         assertThat(third.<List<String>>readInbound()).containsExactly("PING");

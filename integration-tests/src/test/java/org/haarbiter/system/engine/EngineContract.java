@@ -313,7 +313,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         assertThat(node.engine.checkConnectivity(sourceAddress, EngineNode.TIMEOUT))
                 .isNull();
-        assertThat(connectivityFailure(node, node.server.address()).reason()).containsPattern("is also the replica's (own )?address");
+        assertThat(connectivityFailure(node, node.server.address()).reason())
+                .containsPattern("is also the replica's (own )?address");
         assertThat(connectivityFailure(node, new HostPort(sourceAddress.host(), 9)))
                 .matches(failure -> !failure.rejected()
                         && failure.reason().contains("connection refused by " + sourceAddress.host() + ":9"));

@@ -72,7 +72,8 @@ class GroupDataSourceTest {
                     new Credentials("member", "x"),
                     null);
             CompletableFuture<Socket> connected = CompletableFuture.supplyAsync(() -> moveOnceConnected(hungServer));
-            assertThatThrownBy(source::getConnection).hasMessageContaining("a-rw.example now resolves to another address");
+            assertThatThrownBy(source::getConnection)
+                    .hasMessageContaining("a-rw.example now resolves to another address");
             connected.join().close();
         }
     }

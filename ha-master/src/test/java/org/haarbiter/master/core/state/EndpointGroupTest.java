@@ -333,7 +333,8 @@ class EndpointGroupTest {
                 .isEqualTo("min-healthy: 4 (must be 0 to 3, the number of endpoints)");
         assertThat(threeEndpoints().with("d", "", 0, 0, 0).build().problem())
                 .isEqualTo("endpoint d: weight: 0 (must be 1 to 1000)");
-        assertThat(threeEndpoints().load("north", 5).build().problem()).contains("at least one endpoint must have a capacity");
+        assertThat(threeEndpoints().load("north", 5).build().problem())
+                .contains("at least one endpoint must have a capacity");
         assertThat(threeEndpoints()
                         .with("d", "", 1, 0, 5)
                         .load("north", -5)
