@@ -33,6 +33,10 @@ import org.junit.jupiter.api.Test;
 class ElasticsearchIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int WRITES = 100;
+
+    /** A node that starts on the same two cores can stall the other nodes for longer than the default probe timeout. */
+    private static final String PROFILE = TestClusterSpec.LONG_LEASE_PROFILE + ", probe-timeout-millis: 8000";
+
     private static final int MEMBERS = 3;
     private static final String BACKUP_CLUSTER = "elasticsearch-2";
     private static final String PINNED_CLUSTER = "elasticsearch-3";
@@ -44,6 +48,7 @@ class ElasticsearchIT {
         System.out.println("ELASTICSEARCH: evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
+                        .withProfile(PROFILE)
                         .withMembers(MEMBERS))) {
             awaitRecovered(cluster);
             GroupView adopted = currentGroup(cluster);
@@ -185,14 +190,7 @@ class ElasticsearchIT {
                                             .noneMatch(name -> name.addresses()
                                                     .contains(elected.http().host())));
             elected.restart();
-            testCluster
-                    .api()
-                    .await(
-                            TestCluster.GROUP,
-                            "has the node back",
-                            TIMEOUT,
-                            group -> !reportsDeadNode(group, cluster.name(), elected.name())
-                                    && group.dns().state().equals("served"));
+            awaitAddresses(testCluster, TestCluster.GROUP + "-rw", cluster.name());
             assertThat(load.findLostWrites(cluster)).as("acknowledged and lost").isEmpty();
         }
     }
