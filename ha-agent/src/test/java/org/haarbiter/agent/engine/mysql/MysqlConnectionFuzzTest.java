@@ -42,7 +42,7 @@ class MysqlConnectionFuzzTest {
         String login = greeting + "mysql_native_password\0";
         String column = "\3def\0\0\0\1a\0\14?\0\1\0\0\0\u00fd\0\0\0\0\0";
         String end = "\u00fe\0\0\2\0\0\0";
-        String hugeLength = "\u00fe\0\0\0\u0070\0\0\0\0";
+        String hugeLength = "\u00fe\0\0\0p\0\0\0\0";
         List<byte[]> samples = List.of(
                 packets(login, OK, "\1", column, "\1x", end),
                 packets(login, OK, hugeLength, column, end),
