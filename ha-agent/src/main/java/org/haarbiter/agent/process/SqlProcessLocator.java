@@ -137,14 +137,16 @@ public final class SqlProcessLocator {
     /**
      * True if the socket listens although its server does not run. A connection would then make systemd start a server that an operator
      * or a rebuild has stopped. False if that cannot be determined.
+     *
+     * @param exitedPid a server that is known to be exiting, which {@code /proc} may still list as running; -1 if there is none
      */
-    public boolean listensWithoutServer() throws IOException {
+    public boolean listensWithoutServer(int exitedPid) throws IOException {
         if (listeners(Path.of("/proc/self/net/unix"), Path.of("/")).isEmpty()) {
             return false;
         }
         for (int pid : ProcessTable.running(PROGRAM)) {
             try {
-                if (worksInDataDirectory(pid) || listener(pid) != null) {
+                if (pid != exitedPid && (worksInDataDirectory(pid) || listener(pid) != null)) {
                     return false;
                 }
             } catch (AccessDeniedException e) {

@@ -476,7 +476,7 @@ abstract sealed class SqlEngine implements Engine permits MysqlEngine, MariadbEn
             if (known.closedInheritedListener()) {
                 throw new ConnectException("process " + known.pid() + " no longer listens at " + settings.socket());
             }
-        } else if (locator.listensWithoutServer()) {
+        } else if (locator.listensWithoutServer(known == null || known.over() ? -1 : known.pid())) {
             throw new ConnectException("another process listens at " + settings.socket()
                     + ", and no mysqld or mariadbd for it runs in the agent's pid namespace");
         }
