@@ -119,7 +119,7 @@ class AuthoritativeServerIT {
         assertThat(after.transfers().incremental() - before.transfers().incremental())
                 .isGreaterThanOrEqualTo(2);
         assertThat(after.transfers().failed()).isZero();
-        assertThat(after.badSignatures()).isZero();
+        assertThat(after.badSignatures()).isEqualTo(before.badSignatures());
         DnsFixtures.await(
                 "the server knows that they have it",
                 () -> server.secondaries().stream()

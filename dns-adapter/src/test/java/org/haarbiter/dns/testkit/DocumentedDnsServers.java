@@ -38,7 +38,7 @@ public final class DocumentedDnsServers extends DnsServers {
     /** BIND whose zone file includes another file, with a secondary. */
     public static DocumentedDnsServers bindWithFile(Path directory, Path namesFile) throws IOException {
         DocumentedDnsServers servers = new DocumentedDnsServers(directory);
-        String zone = codeBlocks("## A file").get(0).replaceAll("(?m)^ +", "");
+        String zone = codeBlocks("## Zone file or hosts file").get(0).replaceAll("(?m)^ +", "");
         List<String> blocks = codeBlocks("## BIND");
         servers.startOrCleanUp(() -> {
             Files.writeString(

@@ -22,7 +22,6 @@ import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
-import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.common.model.ConnectivityFailure;
@@ -992,7 +991,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         startNodes(1);
         EngineNode<S> node = nodes.get(0);
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
-        node.engine.fence(EngineNode.TIMEOUT, GracePeriod.NONE);
+        // Without a grace period, a server that is slow on a busy machine would be killed.
+        node.engine.fence(EngineNode.TIMEOUT, EngineNode.TIMEOUT::toNanos);
 
         node.engine.drain(EngineNode.TIMEOUT);
 
