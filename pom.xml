@@ -39,7 +39,7 @@
     <simpleclient.version>0.16.0</simpleclient.version>
     <errorprone.version>2.42.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
-    <!-- What operators install, with the profile packages; docs/install.md. -->
+    <!-- What operators install, with the profile packages; docs/how-to/install.md. -->
     <package.version>${project.version}</package.version>
     <package.name>ha-arbiter-${package.component}</package.name>
     <package.main>${project.artifactId}</package.main>
@@ -406,7 +406,7 @@
       </properties>
     </profile>
     <profile>
-      <!-- Mutation testing of the cores; see docs/development.md. -->
+      <!-- Mutation testing of the cores; see docs/contributing/development.md. -->
       <id>mutation</id>
       <build>
         <plugins>

@@ -2,7 +2,7 @@
 # This sample has every key. Unknown keys are rejected, and all errors are reported at once. Omitted settings are not changed.
 
 defaults:                           # optional; apply to all groups in this file that do not override them
-  durability: lossless              # lossless | bounded | available (docs/guarantees.md)
+  durability: lossless              # lossless | bounded | available (docs/explanation/guarantees.md)
   on-no-sync-replica: wait          # lossless, with no sync replica left: wait | degrade | block
   priority: 5                       # order of queued failovers: 1 is first, 9 is last
   drills: none                      # what hactl drill may do: none | switchover | kill (the primary's server)

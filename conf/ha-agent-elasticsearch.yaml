@@ -1,5 +1,5 @@
 # Agent for one Elasticsearch node: scripts/ha-agent --config ha-agent-elasticsearch.yaml
-# Run one on every node of every cluster. The general keys are described in ha-agent.yaml. See docs/elasticsearch.md.
+# Run one on every node of every cluster. The general keys are described in ha-agent.yaml. See docs/how-to/elasticsearch.md.
 
 group: orders                       # the primary cluster with its backup; becomes part of its DNS names
 member: north                       # this cluster, unique in its group; the same on all its nodes

@@ -1,5 +1,5 @@
 # Agent for one database server: scripts/ha-agent --config ha-agent.yaml
-# The common settings. For all keys and defaults, see docs/configuration.md (/usr/share/doc/ha-arbiter-agent).
+# The common settings. For all keys and defaults, see docs/reference/configuration.md (/usr/share/doc/ha-arbiter-agent).
 # Relative paths are resolved against this file's directory.
 
 group: shard-0001                   # the replicated database; becomes part of its DNS names
@@ -28,14 +28,14 @@ server:
   # busy-timeout-millis: 10000      # a busy server that does not respond for this long is considered hung
   # disk-timeout-millis: 6000       # the disk is considered hung if the test write takes longer
   # tools-directory: /opt/mysql/bin # searched before PATH for mysqlbinlog, or mariadb-binlog, mariadb-backup and mbstream
-  # For rebuilding a diverged member (docs/getting-started.md). MySQL stops automatically and needs at most the second command:
+  # For rebuilding a diverged member (docs/tutorials/first-mysql-group.md). MySQL stops automatically and needs at most the second command:
   # stop-command: systemctl stop mariadb
   # start-command: systemctl start mariadb
-  # manage-events: true             # enable scheduled events on a new primary; see docs/server-changes.md
+  # manage-events: true             # enable scheduled events on a new primary; see docs/reference/server-changes.md
   # backup-port: 7404               # MariaDB: the port on the host of 'address' where this agent serves backups; the same
   #                                 # in the whole group
 
-# tls:                              # mutual TLS with the masters and the agents of the group; docs/security.md
+# tls:                              # mutual TLS with the masters and the agents of the group; docs/how-to/security.md
 #   certificate: /etc/ha-arbiter/shard-0001-a.crt   # must name ha-arbiter://members-eu/agent/shard-0001/shard-0001-a
 #   key: /etc/ha-arbiter/shard-0001-a.key           # renewed files are loaded without a restart
 #   ca: /etc/ha-arbiter/ca.crt

@@ -1,5 +1,5 @@
 # One of the masters: scripts/ha-master --config ha-master.yaml
-# The common settings. For all keys and defaults, see docs/configuration.md (/usr/share/doc/ha-arbiter-master).
+# The common settings. For all keys and defaults, see docs/reference/configuration.md (/usr/share/doc/ha-arbiter-master).
 # Relative paths are resolved against this file's directory.
 
 cluster-id: members-eu              # the same on every master; data and masters with another ID are rejected
@@ -9,13 +9,13 @@ masters:                            # all 1, 3 or 5 voters, the same on each mas
   m1: {raft: "10.0.1.11:7101", agents: "10.0.1.11:7201", admin: "10.0.1.11:7301", site: north}
   m2: {raft: "10.0.2.11:7101", agents: "10.0.2.11:7201", admin: "10.0.2.11:7301", site: south}
   m3: {raft: "10.0.3.11:7101", agents: "10.0.3.11:7201", admin: "10.0.3.11:7301", site: west}
-#   add  sentinel: "10.0.1.11:26379"  to a master to serve Redis Sentinel clients there (docs/sentinel.md)
+#   add  sentinel: "10.0.1.11:26379"  to a master to serve Redis Sentinel clients there (docs/how-to/redis-sentinel.md)
 # sentinel-credentials-file: /etc/ha-arbiter/sentinel-credentials.yaml   # 'user:' and 'password:' required from these clients
 # join: true                        # start empty and wait for 'hactl master add'
 
 data-directory: /var/lib/ha-arbiter/master/raft
 audit-file: /var/lib/ha-arbiter/master/audit.jsonl
-# backup:                           # scheduled backups of the masters' state; copy them to another host (docs/masters.md)
+# backup:                           # scheduled backups of the masters' state; copy them to another host (docs/how-to/manage-masters.md)
 #   directory: /var/lib/ha-arbiter/master/raft-backups
 #   interval-seconds: 3600          # 0 turns them off
 #   keep: 48
@@ -35,25 +35,25 @@ durability: lossless                # lossless | bounded | available; for newly 
 # on-quorum-loss: peer-lease        # fence: without masters, primaries reject writes once their leases expire
 # drain-timeout-millis: 5000        # how long a switchover may block writes
 
-# hooks:                            # executables that the leader runs before and after switches (docs/hooks.md); the same on every master
+# hooks:                            # executables that the leader runs before and after switches (docs/how-to/hooks.md); the same on every master
 #   before: /etc/ha-arbiter/hooks/before-switch   # before a switchover, which waits for it, and when a failover begins
 #   after: /etc/ha-arbiter/hooks/after-switch     # once the new primary is writable, or the switchover was aborted
 #   timeout-millis: 10000           # a hook that takes longer is killed
 #   veto: true                      # abort a switchover if 'before' fails
 #   failover-wait-millis: 0         # how long a failover waits for 'before', at most 1000; 0 for no wait
 
-# console:                          # the web console on every master (docs/console.md)
+# console:                          # the web console on every master (docs/how-to/console.md)
 #   address: https://arbiter.db.example:7301      # one name for all masters; used in copied links
 #   links:                          # shown next to the object that the placeholder names
 #     Grafana: https://grafana.example/d/ha-arbiter?var-group={group}
 #     Machine: https://inventory.example/hosts/{member}
-#   clusters:                       # other arbiter clusters, whose groups the Fleet view also shows (docs/clusters.md)
+#   clusters:                       # other arbiter clusters, whose groups the Fleet view also shows (docs/how-to/multi-cluster.md)
 #     NAME: {masters: ["10.0.1.12:7301", "10.0.2.12:7301", "10.0.3.12:7301"]}
 
 timing:
   profile: normal                   # fast (one LAN, spare CPU) | normal | wan (between regions); the same on agents and masters
 
-dns:                                # omit this section if the arbiter manages no DNS records; docs/dns.md
+dns:                                # omit this section if the arbiter manages no DNS records; docs/how-to/dns.md
   # provider: rfc2136               # rfc2136 (BIND, Knot, PowerDNS) | powerdns-api | zone-file
   zone: db.example
   update-server: "10.0.9.53:53"     # the single server that receives updates; addresses only, no host names
@@ -86,7 +86,7 @@ dns:                                # omit this section if the arbiter manages n
 #   reload-timeout-millis: 2000
 #   authoritative-servers: ["10.0.9.53:53"]       # optional; verified in addition to the file
 
-# dns:                              # for the embedded DNS server (docs/dns-server.md)
+# dns:                              # for the embedded DNS server (docs/how-to/embedded-dns-server.md)
 #   provider: embedded
 #   zone: db.example
 #   authoritative-servers: ["10.0.1.11:53", "10.0.2.11:53", "10.0.3.11:53", "10.0.9.53:53"]   # all masters and secondaries
@@ -108,7 +108,7 @@ dns:                                # omit this section if the arbiter manages n
 #   # agent-name: "ha-arbiter://{cluster}/agent/{group}/{member}"  # and of agents; the same on masters and agents
 #   verify-host: true
 
-# access:                           # access control for the admin port (docs/security.md); required with tls. Without tls, every client
+# access:                           # access control for the admin port (docs/how-to/security.md); required with tls. Without tls, every client
 #                                   # that reaches the port has full access
 #   certificates: {alice: admin, "OU=dba": operator, prometheus: viewer}   # by a name in the certificate, or its organizational unit
 #   tokens-file: /etc/ha-arbiter/tokens   # lines of NAME ROLE SHA256-OF-TOKEN, readable by its owner only; changes apply immediately

@@ -34,7 +34,7 @@
     <resources>
       <resource><directory>src/main/resources</directory><filtering>true</filtering></resource>
       <!-- The source of hactl explain. -->
-      <resource><directory>../docs</directory><includes><include>troubleshooting.md</include></includes></resource>
+      <resource><directory>../docs/how-to</directory><includes><include>troubleshooting.md</include></includes></resource>
     </resources>
     <plugins>
       <!--

@@ -64,7 +64,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              ends with 1 on any FAIL; --server tries the same packets on another server
   names      commits N changes (default 200) to a zone that three masters answer for themselves, and prints how long after the first of the DNS
              servers each of the others says the same: the masters', and a BIND that copies the zone
-  member     kills the primary N times (default 1; further runs are warm) below the member service (docs/member.md), and prints the outage that its clients saw
+  member     kills the primary N times (default 1; further runs are warm) below the member service (docs/explanation/member-service.md), and prints the outage that its clients saw
              beside that of bare ones; what a binding and a read cost beside a bare insert and select; and the
              latency with few shards and with many at the same time
   simulate   runs the arbiter's cores through N simulated histories full of faults, and checks the invariants in each. With

@@ -18,7 +18,7 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
                               acknowledges what no replica has yet, and that can be lost
   --json                      the last line is one JSON object: the conditions, outage_ms, phases_ms, acked, lost, two_writers_ms
   --workload member           in place of a bare client the service that binds accounts to members, with a cache in each of two centres, two
-                              search clusters and RocketMQ between them (docs/member.md); its clients' ledger is compared with all servers
+                              search clusters and RocketMQ between them (docs/explanation/member-service.md); its clients' ledger is compared with all servers
                               at the end. Three more faults: redis, broker and elasticsearch kill the server of that kind which is in use;
                               site cuts a whole data centre off (needs root)
   --keep                      leave everything running, for hactl to be tried; Ctrl-C ends it

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the gate, or with --full every test; docs/development.md describes the tiers. Installs the servers that the tier
+# Runs the gate, or with --full every test; docs/contributing/development.md describes the tiers. Installs the servers that the tier
 # needs, stops whatever it starts, and can be run again.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"

@@ -15,7 +15,7 @@ tests:
             exp_annotations:
               summary: "No master leads, or two say so"
               description: "0 masters say that they lead (must be 1), so no switch can happen. Primaries go on while their replicas' agents permit it. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#no-master-is-reachable"
+              runbook_url: "docs/how-to/troubleshooting.md#no-master-is-reachable"
   - name: ArbiterNoLeader is quiet
     interval: 10s
     input_series:
@@ -37,7 +37,7 @@ tests:
             exp_annotations:
               summary: "Master m3 doesn't answer"
               description: "Prometheus can't read its metrics. The other masters go on while they are a majority: with three, one more must not be lost. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#master_unreachable"
+              runbook_url: "docs/how-to/troubleshooting.md#master_unreachable"
   - name: ArbiterMasterDown is quiet
     interval: 10s
     input_series:
@@ -58,7 +58,7 @@ tests:
             exp_annotations:
               summary: "Agent db1 doesn't answer"
               description: "Prometheus can't read its metrics. An agent's death isn't its server's, but a primary without an agent can't renew its permission. See the journal of ha-agent on its host."
-              runbook_url: "docs/troubleshooting.md#agent_unreachable"
+              runbook_url: "docs/how-to/troubleshooting.md#agent_unreachable"
   - name: ArbiterAgentDown is quiet
     interval: 10s
     input_series:
@@ -79,7 +79,7 @@ tests:
             exp_annotations:
               summary: "The leader doesn't hear 2 member(s)"
               description: "Their agents are silent or cut off from the leader. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#agent_unreachable"
+              runbook_url: "docs/how-to/troubleshooting.md#agent_unreachable"
   - name: ArbiterMembersUnreachable is quiet
     interval: 10s
     input_series:
@@ -100,7 +100,7 @@ tests:
             exp_annotations:
               summary: "shop has no primary that takes writes"
               description: "The leader hears of no primary of shop that is open for writes. Ask 'hactl why shop'."
-              runbook_url: "docs/troubleshooting.md#no-writable-primary"
+              runbook_url: "docs/how-to/troubleshooting.md#no-writable-primary"
   - name: ArbiterGroupWithoutPrimary is quiet
     interval: 10s
     input_series:
@@ -121,7 +121,7 @@ tests:
             exp_annotations:
               summary: "A switch gets nowhere"
               description: "1 group(s) have been switching for a minute. Ask 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "docs/troubleshooting.md#no-writable-primary"
+              runbook_url: "docs/how-to/troubleshooting.md#no-writable-primary"
   - name: ArbiterSwitchStuck is quiet
     interval: 10s
     input_series:
@@ -142,7 +142,7 @@ tests:
             exp_annotations:
               summary: "shop was switched"
               description: "The epoch of shop grew within the last 5 minutes: a failover, a switchover or a person's promotion. 'hactl log shop' tells why, and on what evidence."
-              runbook_url: "docs/troubleshooting.md#a-group-was-switched"
+              runbook_url: "docs/how-to/troubleshooting.md#a-group-was-switched"
   - name: ArbiterGroupSwitched is quiet
     interval: 10s
     input_series:
@@ -163,7 +163,7 @@ tests:
             exp_annotations:
               summary: "shop goes to and fro"
               description: "It was switched 3 times within 15 minutes. See 'hactl log shop'."
-              runbook_url: "docs/troubleshooting.md#failover_cooldown"
+              runbook_url: "docs/how-to/troubleshooting.md#failover_cooldown"
   - name: ArbiterGroupFlapping is quiet
     interval: 10s
     input_series:
@@ -184,7 +184,7 @@ tests:
             exp_annotations:
               summary: "No replica of shop could take over"
               description: "No electable replica is heard, runs and has whole data. If the primary is lost now, shop stays without one. Ask 'hactl why shop'."
-              runbook_url: "docs/troubleshooting.md#no_eligible_candidate"
+              runbook_url: "docs/how-to/troubleshooting.md#no_eligible_candidate"
   - name: ArbiterCannotFailOver is quiet
     interval: 10s
     input_series:
@@ -205,7 +205,7 @@ tests:
             exp_annotations:
               summary: "1 group(s) aren't adopted"
               description: "Nothing protects a group that isn't adopted. Ask 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "docs/troubleshooting.md#group_not_adopted"
+              runbook_url: "docs/how-to/troubleshooting.md#group_not_adopted"
   - name: ArbiterGroupNotAdopted is quiet
     interval: 10s
     input_series:
@@ -226,7 +226,7 @@ tests:
             exp_annotations:
               summary: "Many primaries fell silent at once"
               description: "A site is lost, or the leader is cut off: it asks the other masters before it acts. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#mass_failure_suspected"
+              runbook_url: "docs/how-to/troubleshooting.md#mass_failure_suspected"
   - name: ArbiterMassFailure is quiet
     interval: 10s
     input_series:
@@ -247,7 +247,7 @@ tests:
             exp_annotations:
               summary: "7 group(s) wait for their turn to switch"
               description: "So many primaries are lost that groups switch in turn, by priority. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#switches_queued"
+              runbook_url: "docs/how-to/troubleshooting.md#switches_queued"
   - name: ArbiterSwitchesQueued is quiet
     interval: 10s
     input_series:
@@ -269,7 +269,7 @@ tests:
             exp_annotations:
               summary: "2 servers of shop take writes"
               description: "Only one may. Ask 'hactl status' at once."
-              runbook_url: "docs/troubleshooting.md#split_brain"
+              runbook_url: "docs/how-to/troubleshooting.md#split_brain"
   - name: ArbiterSplitBrain is quiet
     interval: 10s
     input_series:
@@ -291,7 +291,7 @@ tests:
             exp_annotations:
               summary: "b of shop is down"
               description: "Its server doesn't answer its agent, or its agent isn't heard. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#server_down"
+              runbook_url: "docs/how-to/troubleshooting.md#server_down"
   - name: ArbiterMemberDown is quiet
     interval: 10s
     input_series:
@@ -312,7 +312,7 @@ tests:
             exp_annotations:
               summary: "b of shop is rejecting"
               description: "hung: it doesn't answer, its disk may hang. rejecting: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
-              runbook_url: "docs/troubleshooting.md#the-disk-is-full-or-hangs"
+              runbook_url: "docs/how-to/troubleshooting.md#the-disk-is-full-or-hangs"
   - name: ArbiterServerUnhealthy is quiet
     interval: 10s
     input_series:
@@ -335,7 +335,7 @@ tests:
             exp_annotations:
               summary: "b of shop receives nothing"
               description: "It runs, takes no writes, and has no input from a source. Ask 'hactl why shop'."
-              runbook_url: "docs/troubleshooting.md#replication_receiver_stopped"
+              runbook_url: "docs/how-to/troubleshooting.md#replication_receiver_stopped"
   - name: ArbiterReplicationStopped is quiet
     interval: 10s
     input_series:
@@ -358,7 +358,7 @@ tests:
             exp_annotations:
               summary: "b of shop is 45 s behind"
               description: "What a replica hasn't applied delays its promotion. See what its server does."
-              runbook_url: "docs/troubleshooting.md#replication_lag_high"
+              runbook_url: "docs/how-to/troubleshooting.md#replication_lag_high"
   - name: ArbiterReplicationLagHigh is quiet
     interval: 10s
     input_series:
@@ -379,7 +379,7 @@ tests:
             exp_annotations:
               summary: "b of shop has the problem DISK_FULL"
               description: "Its agent reports it. Run 'hactl status' for the message and 'hactl explain DISK_FULL' for the fix."
-              runbook_url: "docs/troubleshooting.md#troubleshooting"
+              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
   - name: ArbiterAgentProblems is quiet
     interval: 10s
     input_series:
@@ -402,12 +402,12 @@ tests:
             exp_annotations:
               summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
               description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
-              runbook_url: "docs/troubleshooting.md#troubleshooting"
+              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
           - exp_labels: {code: "TLS_CERTIFICATE_REJECTED", severity: "critical"}
             exp_annotations:
               summary: "Critical problem TLS_CERTIFICATE_REJECTED"
               description: "Run 'hactl status' for the message and 'hactl explain TLS_CERTIFICATE_REJECTED' for the fix."
-              runbook_url: "docs/troubleshooting.md#troubleshooting"
+              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
   - name: ArbiterCriticalProblem ignores only the failover obstacles of groups under maintenance
     interval: 10s
     input_series:
@@ -429,12 +429,12 @@ tests:
             exp_annotations:
               summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
               description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
-              runbook_url: "docs/troubleshooting.md#troubleshooting"
+              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
           - exp_labels: {group: "bank", code: "TOO_FEW_REPLICAS", severity: "critical"}
             exp_annotations:
               summary: "Critical problem TOO_FEW_REPLICAS in bank"
               description: "Run 'hactl status' for the message and 'hactl explain TOO_FEW_REPLICAS' for the fix."
-              runbook_url: "docs/troubleshooting.md#troubleshooting"
+              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
   - name: ArbiterCriticalProblem is quiet
     interval: 10s
     input_series:
@@ -458,7 +458,7 @@ tests:
             exp_annotations:
               summary: "Agent db1 reaches 1 master(s)"
               description: "Fewer than two: with none, its server is fenced when its permission ends."
-              runbook_url: "docs/troubleshooting.md#partial-network-partition"
+              runbook_url: "docs/how-to/troubleshooting.md#partial-network-partition"
   - name: ArbiterAgentDisconnected is quiet
     interval: 10s
     input_series:
@@ -479,7 +479,7 @@ tests:
             exp_annotations:
               summary: "Master m1 refuses heartbeats"
               description: "Two agents use one name, or one changed its address. 'hactl status' names it."
-              runbook_url: "docs/troubleshooting.md#duplicate_agent"
+              runbook_url: "docs/how-to/troubleshooting.md#duplicate_agent"
   - name: ArbiterHeartbeatsRejected is quiet
     interval: 10s
     input_series:
@@ -500,7 +500,7 @@ tests:
             exp_annotations:
               summary: "Master m1 can't keep up with its agents"
               description: "It drops heartbeats: its machine is too small or too busy."
-              runbook_url: "docs/troubleshooting.md#overloaded-master"
+              runbook_url: "docs/how-to/troubleshooting.md#overloaded-master"
   - name: ArbiterHeartbeatsDropped is quiet
     interval: 10s
     input_series:
@@ -521,7 +521,7 @@ tests:
             exp_annotations:
               summary: "Master m1 can't write its switch log"
               description: "Its disk is full, or the file's permissions are wrong. Nothing is lost: the log keeps the newest entries and they are written once it can be. 'hactl status' names the file."
-              runbook_url: "docs/troubleshooting.md#audit_log_unwritable"
+              runbook_url: "docs/how-to/troubleshooting.md#audit_log_unwritable"
   - name: ArbiterAuditFailing is quiet
     interval: 10s
     input_series:
@@ -542,7 +542,7 @@ tests:
             exp_annotations:
               summary: "A master has missed its scheduled backup"
               description: "'hactl status' names the master and the cause."
-              runbook_url: "docs/troubleshooting.md#backup_failed"
+              runbook_url: "docs/how-to/troubleshooting.md#backup_failed"
   - name: ArbiterBackupFailing is quiet
     interval: 10s
     input_series:
@@ -563,7 +563,7 @@ tests:
             exp_annotations:
               summary: "The names of shop aren't shown everywhere"
               description: "A DNS server doesn't show them yet: clients may not find the primary. 'hactl dns' names the server."
-              runbook_url: "docs/troubleshooting.md#dns_pending"
+              runbook_url: "docs/how-to/troubleshooting.md#dns_pending"
   - name: ArbiterDnsPending is quiet
     interval: 10s
     input_series:
@@ -584,7 +584,7 @@ tests:
             exp_annotations:
               summary: "The DNS server 10.0.0.53:53 is behind"
               description: "It doesn't show the names of 3 group(s) as they should be, or can't be asked. 'hactl dns' names them."
-              runbook_url: "docs/troubleshooting.md#dns_pending"
+              runbook_url: "docs/how-to/troubleshooting.md#dns_pending"
   - name: ArbiterDnsServerBehind is quiet
     interval: 10s
     input_series:
@@ -606,7 +606,7 @@ tests:
             exp_annotations:
               summary: "A master answers for db.test from an old entry"
               description: "Its DNS server is 2 entries of the log behind the others."
-              runbook_url: "docs/troubleshooting.md#the-embedded-dns-server-returns-servfail"
+              runbook_url: "docs/how-to/troubleshooting.md#the-embedded-dns-server-returns-servfail"
   - name: ArbiterDnsMasterBehind is quiet
     interval: 10s
     input_series:
@@ -628,7 +628,7 @@ tests:
             exp_annotations:
               summary: "The secondary 10.0.0.53:53 of db.test is behind"
               description: "It doesn't acknowledge changes, so it may serve what is old."
-              runbook_url: "docs/troubleshooting.md#dns_pending"
+              runbook_url: "docs/how-to/troubleshooting.md#dns_pending"
   - name: ArbiterDnsSecondaryBehind is quiet
     interval: 10s
     input_series:
@@ -649,7 +649,7 @@ tests:
             exp_annotations:
               summary: "The DNS server of master m1 answers SERVFAIL"
               description: "It has started, and isn't caught up with the log."
-              runbook_url: "docs/troubleshooting.md#the-embedded-dns-server-returns-servfail"
+              runbook_url: "docs/how-to/troubleshooting.md#the-embedded-dns-server-returns-servfail"
   - name: ArbiterDnsServfail is quiet
     interval: 10s
     input_series:
@@ -670,7 +670,7 @@ tests:
             exp_annotations:
               summary: "Endpoint a of web is unhealthy"
               description: "'hactl endpoint show web' says why."
-              runbook_url: "docs/troubleshooting.md#endpoint_unhealthy"
+              runbook_url: "docs/how-to/troubleshooting.md#endpoint_unhealthy"
   - name: ArbiterEndpointUnhealthy is quiet
     interval: 10s
     input_series:
@@ -692,7 +692,7 @@ tests:
             exp_annotations:
               summary: "No endpoint of web is healthy"
               description: "Clients are sent to those that served last. 'hactl endpoint show web' says why."
-              runbook_url: "docs/troubleshooting.md#endpoint_unhealthy"
+              runbook_url: "docs/how-to/troubleshooting.md#endpoint_unhealthy"
   - name: ArbiterNoHealthyEndpoint is quiet
     interval: 10s
     input_series:
@@ -714,7 +714,7 @@ tests:
             exp_annotations:
               summary: "What is left of web can't hold its clients"
               description: "A part of them is sent elsewhere than they would go, or it is overloaded. 'hactl endpoint show web' tells the shares."
-              runbook_url: "docs/troubleshooting.md#endpoint_capacity_exceeded"
+              runbook_url: "docs/how-to/troubleshooting.md#endpoint_capacity_exceeded"
   - name: ArbiterEndpointShareLimited is quiet
     interval: 10s
     input_series:
@@ -735,7 +735,7 @@ tests:
             exp_annotations:
               summary: "A certificate of m1 ends in 10d 0h 0m 0s"
               description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
-              runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
+              runbook_url: "docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterCertificateExpiring is quiet
     interval: 10s
     input_series:
@@ -756,7 +756,7 @@ tests:
             exp_annotations:
               summary: "m1 can't use its TLS files as they are now"
               description: "It goes on with those that it read before; its log says what is wrong."
-              runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
+              runbook_url: "docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterCertificateFilesUnusable is quiet
     interval: 10s
     input_series:
@@ -777,7 +777,7 @@ tests:
             exp_annotations:
               summary: "m1 refuses what comes to its port admin: access"
               description: "A certificate is wrong, a program asks too often, or somebody knocks. Its log names the addresses."
-              runbook_url: "docs/troubleshooting.md#rejected-or-expiring-certificate"
+              runbook_url: "docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterRequestsRejected is quiet
     interval: 10s
     input_series:

@@ -1,5 +1,5 @@
 # The steps of DistributionUnitsIT, run as root on a booted host. There is one group for each engine. Its member "a" runs under the
-# distribution's unit, and every agent under ha-agent@.service with the drop-in of docs/install.md.
+# distribution's unit, and every agent under ha-agent@.service with the drop-in of docs/how-to/install.md.
 # Needs MYSQLD (the server's program) and ES_HOME.
 set -eEu
 trap 'echo "failed: $BASH_COMMAND" >&2' ERR

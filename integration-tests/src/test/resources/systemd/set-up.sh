@@ -1,4 +1,4 @@
-# A master and the agent of one MariaDB server, as docs/getting-started.md and docs/install.md say; run as root on a booted host.
+# A master and the agent of one MariaDB server, as docs/tutorials/first-mysql-group.md and docs/how-to/install.md say; run as root on a booted host.
 set -eu
 dpkg --install /srv/*.deb
 samples=/etc/ha-arbiter/samples

@@ -74,7 +74,7 @@ final class AgentFiles {
         String stateDirectory =
                 "/var/lib/ha-arbiter/agent" + (agentNumber == 1 ? "" : "/" + group.name() + "-" + member);
         return """
-                # Written by hactl import sentinel. For all settings, see docs/configuration.md.
+                # Written by hactl import sentinel. For all settings, see docs/reference/configuration.md.
 
                 group: %s
                 member: %s

@@ -167,7 +167,7 @@ final class EndpointCommand extends ParentCommand {
     @Command(
             name = "set",
             description = {
-                "Creates or updates an endpoint group and its health check from a file (docs/endpoints.md). An existing group"
+                "Creates or updates an endpoint group and its health check from a file (docs/how-to/endpoint-groups.md). An existing group"
                         + " is changed to match the file; endpoints that remain keep their state."
             })
     static final class Set extends MutatingCommand {

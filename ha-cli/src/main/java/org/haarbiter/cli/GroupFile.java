@@ -18,7 +18,7 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes the files that define group settings, with per-file defaults. See docs/configuration.md for all keys
+ * Reads and writes the files that define group settings, with per-file defaults. See docs/reference/configuration.md for all keys
  * and their ranges.
  */
 final class GroupFile {

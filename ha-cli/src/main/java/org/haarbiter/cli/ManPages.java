@@ -114,7 +114,7 @@ public final class ManPages {
             });
         }
         page.append(".SH SEE ALSO\n");
-        page.append(spec.parent() == null ? "/usr/share/doc/ha\\-arbiter\\-cli/hactl.md" : ".BR hactl (1)")
+        page.append(spec.parent() == null ? "/usr/share/doc/ha\\-arbiter\\-cli/reference/hactl.md" : ".BR hactl (1)")
                 .append('\n');
         pages.put(name, page.toString());
         spec.subcommands()

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
-/** The problem code entries of {@code docs/troubleshooting.md}, which the build copies into this jar. Stateless. */
+/** The problem code entries of {@code docs/how-to/troubleshooting.md}, which the build copies into this jar. Stateless. */
 final class TroubleshootingGuide {
     private static final String RESOURCE = "/troubleshooting.md";
     private static final int COLUMNS = 80;

@@ -8,7 +8,6 @@ import java.io.PrintWriter;
 import java.io.Reader;
 import java.io.Writer;
 import java.lang.reflect.RecordComponent;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -44,7 +43,7 @@ import picocli.CommandLine.Model.PositionalParamSpec;
  * stands between them is written by hand.
  */
 class HactlPageTest {
-    private static final Path PAGE = Path.of("..", "docs", "hactl.md");
+    private static final Path PAGE = Path.of("..", "docs", "reference/hactl.md");
     private static final Path README = Path.of("..", "README.md");
 
     /** A command as the text names it, with the word after it. */
@@ -74,7 +73,7 @@ class HactlPageTest {
         }
         assertThat(found.keySet()).containsExactlyElementsOf(sections.keySet());
         sections.forEach((name, text) -> assertThat(found.get(name))
-                .as("part '%s' of docs/hactl.md (-Ddocs.rewrite=true writes it anew)", name)
+                .as("part '%s' of docs/reference/hactl.md (-Ddocs.rewrite=true writes it anew)", name)
                 .isEqualTo(text));
     }
 
@@ -94,8 +93,8 @@ class HactlPageTest {
     @Test
     void everyDocumentedCommandExists() throws IOException {
         List<Path> pages = new ArrayList<>(List.of(README));
-        try (DirectoryStream<Path> docs = Files.newDirectoryStream(PAGE.resolveSibling(""), "*.md")) {
-            docs.forEach(pages::add);
+        try (Stream<Path> docs = Files.walk(Path.of("..", "docs"))) {
+            docs.filter(file -> file.toString().endsWith(".md")).forEach(pages::add);
         }
         List<String> unknown = new ArrayList<>();
         CommandSpec root = root();

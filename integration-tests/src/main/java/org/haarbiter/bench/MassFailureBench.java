@@ -257,7 +257,7 @@ public final class MassFailureBench implements Callable<Integer> {
                 && status.groups().stream().filter(group -> group.epoch() > 0).count() == groups;
     }
 
-    /** As docs/install.md says it: masters first, each once the one before hears all agents; then one member of each group at a time. */
+    /** As docs/how-to/install.md says it: masters first, each once the one before hears all agents; then one member of each group at a time. */
     private int upgrade(LargeFleet fleet) throws IOException, InterruptedException {
         long startNanos = System.nanoTime();
         for (int number = 1; number <= 3; number++) {

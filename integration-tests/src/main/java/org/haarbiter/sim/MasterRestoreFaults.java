@@ -9,7 +9,7 @@ import org.haarbiter.master.core.state.Group;
 
 /**
  * Restores all masters to an earlier prefix of their log, or empties them. Often the primary of that time has been replaced meanwhile,
- * and returns before the other members. The masters are only restored where the agents' disks can reveal it (see docs/guarantees.md);
+ * and returns before the other members. The masters are only restored where the agents' disks can reveal it (see docs/explanation/guarantees.md);
  * otherwise they just restart. These faults have their own random stream.
  */
 final class MasterRestoreFaults {

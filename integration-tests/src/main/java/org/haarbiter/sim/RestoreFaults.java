@@ -19,7 +19,7 @@ import org.haarbiter.master.core.state.Phase;
 final class RestoreFaults {
     /**
      * An agent without its state begins to fence 750 ms after its start, which only a lease that was renewed just before covers (see
-     * docs/guarantees.md). {@link SimAgent#leaseNanos} excludes the 250 ms reserved for fencing, so it is at most 750 ms.
+     * docs/explanation/guarantees.md). {@link SimAgent#leaseNanos} excludes the 250 ms reserved for fencing, so it is at most 750 ms.
      */
     private static final long FRESH_LEASE_NANOS = 650_000_000;
 
@@ -111,7 +111,7 @@ final class RestoreFaults {
         boolean restartAll = random.percent(50);
         for (SimMaster master : world.masters) {
             // A master that last heard of the server before the snapshot cannot detect the restore: see
-            // docs/guarantees.md.
+            // docs/explanation/guarantees.md.
             if (restartAll || !(provedByReplicas || hasReported(master, server, server, erased.get(0)))) {
                 faults.killMaster(master, random.millis(50, 400));
             }

@@ -172,7 +172,7 @@ public final class RocketMq implements AutoCloseable {
         return new HostPort(ADDRESS, NAME_SERVER_PORT);
     }
 
-    /** Creates a topic, by the command that docs/elasticsearch.md gives for that. */
+    /** Creates a topic, by the command that docs/how-to/elasticsearch.md gives for that. */
     public void createTopic(String name) throws IOException {
         String output = admin("updateTopic", "-n", nameServer().toString(), "-c", "lab", "-t", name);
         if (!output.contains("success")) {

@@ -10,7 +10,7 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** What may see what. docs/design.md says why. */
+/** What may see what. docs/explanation/architecture.md says why. */
 @AnalyzeClasses(packages = "org.haarbiter", importOptions = ImportOption.DoNotIncludeTests.class)
 class LayersTest {
 

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Photographs every view with none, 1, 60 and 1,000 groups, well and after the loss of a site, and measures how long the fleet takes to be
- * painted. Nothing is asserted: somebody must look. docs/development.md has the command.
+ * painted. Nothing is asserted: somebody must look. docs/contributing/development.md has the command.
  */
 @Tag("servers")
 class ConsoleScreenshots {

@@ -48,7 +48,7 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Who follows docs/getting-started.md to the letter has a group that takes writes within seconds. Statements are those of the page, settings
+ * Who follows docs/tutorials/first-mysql-group.md to the letter has a group that takes writes within seconds. Statements are those of the page, settings
  * those of conf/: only names, places and passwords are filled in.
  */
 @Tag("servers")
@@ -69,7 +69,7 @@ class GettingStartedIT {
             "mysqlx=OFF\nsecure_file_priv=NULL\ninnodb_buffer_pool_size=32M\ninnodb_redo_log_capacity=64M\n";
 
     private static String page() throws IOException {
-        return Files.readString(TestCluster.checkoutRoot().resolve("docs/getting-started.md"));
+        return Files.readString(TestCluster.checkoutRoot().resolve("docs/tutorials/first-mysql-group.md"));
     }
 
     private static String conf(String name) throws IOException {
@@ -146,7 +146,7 @@ class GettingStartedIT {
     void elasticsearchTutorialWorks() throws Exception {
         Path workDir = TestCluster.newWorkDirectory("ha-arbiter-start-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
-        String page = Files.readString(TestCluster.checkoutRoot().resolve("docs/elasticsearch.md"));
+        String page = Files.readString(TestCluster.checkoutRoot().resolve("docs/how-to/elasticsearch.md"));
         List<AutoCloseable> running = new ArrayList<>();
         try {
             List<String> lines = Pattern.compile("(?m)^ {7}((?:cluster|action)\\.[a-z_.]+: \\w+)$")
@@ -234,10 +234,10 @@ class GettingStartedIT {
         assertThat(response.isSuccess()).as("%s", response).isTrue();
     }
 
-    /** The settings of docs/member.md, without a password. */
+    /** The settings of docs/explanation/member-service.md, without a password. */
     private static ChildProcess startConsumer(Path workDir, RocketMq brokers, List<ElasticsearchCluster> clusters)
             throws IOException {
-        String page = Files.readString(TestCluster.checkoutRoot().resolve("docs/member.md"));
+        String page = Files.readString(TestCluster.checkoutRoot().resolve("docs/explanation/member-service.md"));
         int start = page.indexOf("    stream: {name-servers: ");
         String settings = page.substring(start, page.indexOf("\n\n", start))
                 .replaceAll("(?m)^ {4}", "")

@@ -547,13 +547,13 @@ class OperationsIT {
         awaitAddresses(cluster, List.of("127.0.0.1"));
     }
 
-    /** docs/hactl.md says of each command which members its JSON has. */
+    /** docs/reference/hactl.md says of each command which members its JSON has. */
     @Test
     @Order(18)
     void jsonHasDocumentedFields() throws Exception {
         TreeSet<String> seen = new TreeSet<>();
         for (String line :
-                Files.readAllLines(TestCluster.checkoutRoot().resolve("docs").resolve("hactl.md"))) {
+                Files.readAllLines(TestCluster.checkoutRoot().resolve("docs").resolve("reference/hactl.md"))) {
             // There is no Sentinel to import from here.
             if (!line.startsWith("| `hactl -o json ") || line.startsWith("| `hactl -o json import ")) {
                 continue;

@@ -86,7 +86,7 @@ class PackagesIT {
         assertThat(workDir.resolve("samples").resolve("ha-agent.yaml")).exists();
         assertThat(workDir.resolve("systemd").resolve("ha-agent@.service")).exists();
         assertThat(workDir.resolve("samples").resolve("member-fleet.yaml")).exists();
-        assertThat(workDir.resolve("docs").resolve("install.md")).exists();
+        assertThat(workDir.resolve("docs").resolve("how-to/install.md")).exists();
     }
 
     @Test
@@ -180,7 +180,7 @@ class PackagesIT {
         return Files.readString(Path.of("/proc/" + pid + "/cmdline")).replace('\0', ' ');
     }
 
-    /** Masters first, one after the other, and then the agents, as docs/install.md says. */
+    /** Masters first, one after the other, and then the agents, as docs/how-to/install.md says. */
     private static void rollingRestart(
             TestCluster cluster, WriteWorkload load, Path root, List<String> masters, List<? extends SqlServer> servers)
             throws IOException {

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Executes every runbook of docs/masters.md beside a Redis group that takes writes. The commands come from the page. The test only maps
+ * Executes every runbook of docs/how-to/manage-masters.md beside a Redis group that takes writes. The commands come from the page. The test only maps
  * the page's paths and addresses to its own, plays systemd, and supplies the edits that the page describes in words.
  */
 @Tag("servers")
@@ -284,7 +284,7 @@ class RunbooksIT {
     }
 
     private void readPage() throws IOException {
-        for (String section : Files.readString(TestCluster.checkoutRoot().resolve("docs/masters.md"))
+        for (String section : Files.readString(TestCluster.checkoutRoot().resolve("docs/how-to/manage-masters.md"))
                 .split("(?m)^##+ ", -1)) {
             List<Step> steps = COMMAND.matcher(section)
                     .results()

@@ -164,7 +164,7 @@ class SecurityIT {
 
     /** By the command of the page, but that the hosts' file is here. */
     private void verifyRevocation(String operator) throws Exception {
-        String command = Files.readAllLines(Path.of("..", "docs", "security.md")).stream()
+        String command = Files.readAllLines(Path.of("..", "docs", "how-to/security.md")).stream()
                 .filter(line -> line.contains("| ssh "))
                 .findFirst()
                 .orElseThrow()

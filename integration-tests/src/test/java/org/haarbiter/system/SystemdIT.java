@@ -34,7 +34,7 @@ class SystemdIT {
     /** A write, by the client's clock. */
     private record Write(long millis, boolean acknowledged) {}
 
-    /** The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in docs/install.md. */
+    /** The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in docs/how-to/install.md. */
     @Test
     void killedOrHungAgentFencesServerButRestartFailsNoWrite() throws Exception {
         RootPrivileges.assumeMounts("boot a second system");

@@ -224,7 +224,7 @@ public final class MemberMain implements Runnable {
         System.out.println(output == Output.json ? new ObjectMapper().writeValueAsString(response) : text);
     }
 
-    @Command(description = "Serves requests until it is stopped (see docs/member.md for the API).")
+    @Command(description = "Serves requests until it is stopped (see docs/explanation/member-service.md for the API).")
     int serve(
             @Option(
                             names = "--audit-interval",
@@ -268,7 +268,7 @@ public final class MemberMain implements Runnable {
 
     @Command(
             description = "Applies the stream to each cache and search cluster until it is stopped."
-                    + " Requires no shards, so it can also apply documents from other producers (docs/member.md).")
+                    + " Requires no shards, so it can also apply documents from other producers (docs/explanation/member-service.md).")
     int consume(
             @Option(
                             names = "--only",

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Servers that are set up as {@code docs/dns.md} says take updates, and their secondaries follow. */
+/** Servers that are set up as {@code docs/how-to/dns.md} says take updates, and their secondaries follow. */
 @Tag("servers")
 class DnsDocumentationIT {
 

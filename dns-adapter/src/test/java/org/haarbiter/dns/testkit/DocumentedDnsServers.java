@@ -8,7 +8,7 @@ import java.util.List;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * A primary and a secondary that are set up by the words of {@code docs/dns.md}, with no more changed than what this machine is: paths,
+ * A primary and a secondary that are set up by the words of {@code docs/how-to/dns.md}, with no more changed than what this machine is: paths,
  * addresses, ports and the secret.
  */
 public final class DocumentedDnsServers extends DnsServers {
@@ -16,7 +16,7 @@ public final class DocumentedDnsServers extends DnsServers {
     /** As the page calls it. */
     public static final String DOCUMENTED_ZONE = "db.example.";
 
-    private static final Path DOC_FILE = Path.of("..", "docs", "dns.md");
+    private static final Path DOC_FILE = Path.of("..", "docs", "how-to/dns.md");
 
     private DocumentedDnsServers(Path directory) throws IOException {
         super(directory);

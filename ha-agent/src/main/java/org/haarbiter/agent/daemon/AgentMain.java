@@ -29,7 +29,7 @@ public final class AgentMain {
                                  first. Exit code 8 for warnings, 9 for critical problems
               fence-after-stop   for ExecStopPost in a systemd unit: fence the server, unless SERVICE_RESULT shows that the agent
                                  stopped gracefully or the server is a running replica
-              --config FILE      the settings file; see docs/configuration.md for all keys. SIGHUP reloads it
+              --config FILE      the settings file; see docs/reference/configuration.md for all keys. SIGHUP reloads it
               --config DIRECTORY manage one server for each *.yaml file in it. NAME.d is used if NAME.yaml does not exist
               --check            validate the settings, report any errors, and exit
             """;

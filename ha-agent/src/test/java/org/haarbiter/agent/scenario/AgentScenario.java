@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Plays one transcript against one agent's core. Column 0 holds inputs and comments, what the core said is indented. Time is a
- * number; each wait is cut at heartbeats and the core's deadlines. The verbs are in docs/development.md.
+ * number; each wait is cut at heartbeats and the core's deadlines. The verbs are in docs/contributing/development.md.
  */
 final class AgentScenario {
     private static final long START_WALL_MILLIS = 1_000_000_000_000L;

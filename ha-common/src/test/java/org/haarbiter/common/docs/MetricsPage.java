@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 
 /** The page of metrics, whose tables are printed from the code. */
 public final class MetricsPage {
-    private static final GeneratedPage PAGE = new GeneratedPage("metrics.md");
+    private static final GeneratedPage PAGE = new GeneratedPage("reference/metrics.md");
     private static final Path RULES = Path.of("..", "conf", "prometheus", "rules.yml");
     private static final Pattern NAME = Pattern.compile("\\bha_[a-z_]+");
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `(ha_[a-z_]+)` \\| ([a-z]+)");

@@ -22,7 +22,7 @@ import org.haarbiter.common.tls.TlsSettings;
  * written by hand in the last column of the page, and nowhere else, so that is kept.
  */
 public final class SettingsPage {
-    private static final GeneratedPage PAGE = new GeneratedPage("configuration.md");
+    private static final GeneratedPage PAGE = new GeneratedPage("reference/configuration.md");
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `([^`]+)`.* \\| (.*) \\|$");
     private static final Pattern LINE = Pattern.compile("(?m)^[# ]*([a-z]+(?:-[a-z]+)*):(?: |$)");
     private static final Pattern NUMBER = Pattern.compile("-?[0-9]+( to -?[0-9]+| or more)?");
@@ -61,7 +61,7 @@ public final class SettingsPage {
         PAGE.checkTable(heading, table.toString());
         assertThat(keys.keySet())
                 .as(
-                        "keys of which docs/configuration.md doesn't say yet what they are for: write it there, in place of '?'")
+                        "keys of which docs/reference/configuration.md doesn't say yet what they are for: write it there, in place of '?'")
                 .allMatch(name -> descriptions.getOrDefault(name, "?").length() > 1);
     }
 

@@ -370,7 +370,7 @@ public final class Views {
                     ProblemCode.NO_LEADER,
                     "There is no leader, so no switch can happen and nothing can be changed.",
                     "Bring " + majority(voters) + " of the " + voters + " masters up and within reach of each other."
-                            + " If they are lost for good, see 'Recover from a lost quorum' in masters.md."));
+                            + " If they are lost for good, see 'Recover from a lost quorum' in docs/how-to/manage-masters.md."));
         }
         for (MasterView master : unreachable) {
             int spare = voters - unreachable.size() - majority(voters);

@@ -29,10 +29,10 @@ public final class MasterMain {
                    ha-master recover --config FILE [--check]
                    ha-master reset --config FILE
 
-              --config FILE   the settings file; see docs/configuration.md
+              --config FILE   the settings file; see docs/reference/configuration.md
               --check         validate the settings and the data directory's format version, then exit
 
-            For a stopped master, following the runbooks in docs/masters.md. The previous log is moved aside, never deleted.
+            For a stopped master, following the runbooks in docs/how-to/manage-masters.md. The previous log is moved aside, never deleted.
               restore         start a new generation of the arbiter cluster from a backup; --check only verifies the backup
               recover         start a new generation from this master's log, as the only voter; --check only prints the log's end
               reset           empty this master's log, so that it can join the others

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** The page about security says which role each action needs. */
 class SecurityPageTest {
-    private static final GeneratedPage PAGE = new GeneratedPage("security.md");
+    private static final GeneratedPage PAGE = new GeneratedPage("how-to/security.md");
     private static final String BEGIN = "<!-- from the program: roles of actions -->\n";
     private static final String END = "<!-- by hand -->\n";
 

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The page of metrics says what a master really exports; alerts and dashboard use nothing that isn't on the page. */
 class MasterMetricsPageTest {
     private static final Path CONF = Path.of("..", "conf");
-    private static final Pattern RUNBOOK = Pattern.compile("runbook_url: \"docs/troubleshooting\\.md#([^\"]+)\"");
+    private static final Pattern RUNBOOK = Pattern.compile("runbook_url: \"docs/how-to/troubleshooting\\.md#([^\"]+)\"");
     private static final Pattern ALERT = Pattern.compile("- alert: (\\w+)");
 
     /** Knows the collectors themselves. */
@@ -97,7 +97,7 @@ class MasterMetricsPageTest {
     void everyAlertLinksToTroubleshootingEntry() throws IOException {
         String rules = Files.readString(CONF.resolve("prometheus/rules.yml"));
         TreeSet<String> anchors = new TreeSet<>();
-        for (String line : Files.readAllLines(Path.of("..", "docs", "troubleshooting.md"))) {
+        for (String line : Files.readAllLines(Path.of("..", "docs", "how-to/troubleshooting.md"))) {
             if (line.startsWith("#")) {
                 anchors.add(line.replaceFirst("^#+ ", "")
                         .toLowerCase(Locale.ROOT)

@@ -69,7 +69,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Plays one transcript against three masters' cores and one log. Column 0 holds inputs and comments, what the cores said is
- * indented. Time is a number; each wait is cut into heartbeats of {@value #HEARTBEAT_MILLIS} ms. The verbs are in docs/development.md.
+ * indented. Time is a number; each wait is cut into heartbeats of {@value #HEARTBEAT_MILLIS} ms. The verbs are in docs/contributing/development.md.
  */
 final class MasterScenario {
     static final int HEARTBEAT_MILLIS = 100;

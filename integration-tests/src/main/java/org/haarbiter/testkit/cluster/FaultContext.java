@@ -111,7 +111,7 @@ final class FaultContext {
         return others;
     }
 
-    /** True if the group's durability allows a promotion with the given number of sealed replicas: see {@code docs/guarantees.md}. */
+    /** True if the group's durability allows a promotion with the given number of sealed replicas: see {@code docs/explanation/guarantees.md}. */
     boolean canPromote(int sealedReplicas) {
         if (!cluster.spec().engine().isSql()) {
             return true;

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One Elasticsearch or OpenSearch cluster. Documents use external versioning, so the cluster rejects older versions.
- * The stream position is stored where the arbiter's agents read it ({@code docs/elasticsearch.md}). Thread-safe.
+ * The stream position is stored where the arbiter's agents read it ({@code docs/how-to/elasticsearch.md}). Thread-safe.
  */
 public final class SearchCluster implements DerivedStore {
     /** The default index from which agents read checkpoints. */

@@ -219,7 +219,7 @@ final class ConsistencyCheck {
             failure = Problem.warning(
                     ProblemCode.ES_COMPARISON_FAILING,
                     "This cluster cannot be compared with the primary at " + primary + ": " + error + ".",
-                    "Check that this agent can reach the primary and has the privileges that elasticsearch.md lists.");
+                    "Check that this agent can reach the primary and has the privileges that docs/how-to/elasticsearch.md lists.");
         }
     }
 

@@ -299,7 +299,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
             return List.of(Problem.warning(
                     ProblemCode.MISSING_PRIVILEGES,
                     "The agent may not read " + DURABILITY + " of its indices: " + e.getMessage() + ".",
-                    "Grant the agent's role the privileges that elasticsearch.md lists."));
+                    "Grant the agent's role the privileges that docs/how-to/elasticsearch.md lists."));
         }
         List<Problem> found = new ArrayList<>();
         response.properties().forEach(index -> {

@@ -502,7 +502,7 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
                 ? ProbeException.loginRejected(
                         ServerState.UNKNOWN,
                         "the node denies access to the agent as " + settings.user() + " (" + e.getMessage()
-                                + "): check user, password and privileges (docs/elasticsearch.md)")
+                                + "): check user, password and privileges (docs/how-to/elasticsearch.md)")
                 : ProbeException.rejected(null, "the node returned an error: " + e.getMessage());
     }
 

@@ -93,7 +93,7 @@ public final class AdoptionRule {
                         "not adopted: the agent of " + lastReport.report().member()
                                 + " is managed by other masters, at epoch "
                                 + lastReport.report().acceptedEpoch()
-                                + " (a group that comes from another cluster must be moved: docs/clusters.md;"
+                                + " (a group that comes from another cluster must be moved: docs/how-to/multi-cluster.md;"
                                 + " if those masters are permanently gone, restart its agents or name the primary)",
                         namePrimaryRemedy(snapshot));
             }

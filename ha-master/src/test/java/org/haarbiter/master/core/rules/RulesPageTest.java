@@ -24,6 +24,6 @@ class RulesPageTest {
                     .append(rule.description())
                     .append(" |\n");
         }
-        new GeneratedPage("rules.md").check(page.toString());
+        new GeneratedPage("reference/failover-rules.md").check(page.toString());
     }
 }
