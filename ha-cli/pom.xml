@@ -32,7 +32,6 @@
 
   <build>
     <resources>
-      <resource><directory>src/main/resources</directory><filtering>true</filtering></resource>
       <!-- The source of hactl explain. -->
       <resource><directory>../docs/how-to</directory><includes><include>troubleshooting.md</include></includes></resource>
     </resources>
@@ -88,7 +87,7 @@
               <execution>
                 <id>manual</id><phase>prepare-package</phase><goals><goal>java</goal></goals>
                 <configuration>
-                  <mainClass>org.haarbiter.cli.ManPages</mainClass>
+                  <mainClass>org.haarbiter.cli.command.ManPages</mainClass>
                   <arguments>
                     <argument>${project.build.directory}/manual</argument>
                     <argument>${package.version}</argument>

@@ -46,9 +46,6 @@
   </dependencies>
 
   <build>
-    <resources>
-      <resource><directory>src/main/resources</directory><filtering>true</filtering></resource>
-    </resources>
     <plugins>
       <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId></plugin>
     </plugins>

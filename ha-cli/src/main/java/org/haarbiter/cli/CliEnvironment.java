@@ -22,7 +22,7 @@ import java.util.Map;
  * @param out the output for results
  * @param err the output for errors
  */
-record CliEnvironment(
+public record CliEnvironment(
         Map<String, String> environment,
         List<Path> settingsFiles,
         String user,
@@ -32,7 +32,7 @@ record CliEnvironment(
         PrintWriter err) {
 
     /** The environment of this process. */
-    static CliEnvironment ofProcess() {
+    public static CliEnvironment ofProcess() {
         Map<String, String> environment = System.getenv();
         String home = environment.getOrDefault("HOME", System.getProperty("user.home", "/"));
         return new CliEnvironment(

@@ -1,28 +1,28 @@
 package org.haarbiter.cli;
 
 /** Ends the command with a message for the operator and an exit code. */
-final class CliException extends Exception {
+public final class CliException extends Exception {
     private static final long serialVersionUID = 1L;
 
     private final int exitCode;
     private final String json;
 
-    CliException(int exitCode, String message) {
+    public CliException(int exitCode, String message) {
         this(exitCode, message, "");
     }
 
     /** Creates the exception with the raw API response, which {@code -o json} prints. */
-    CliException(int exitCode, String message, String json) {
+    public CliException(int exitCode, String message, String json) {
         super(message);
         this.exitCode = exitCode;
         this.json = json;
     }
 
-    int exitCode() {
+    public int exitCode() {
         return exitCode;
     }
 
-    String json() {
+    public String json() {
         return json;
     }
 }

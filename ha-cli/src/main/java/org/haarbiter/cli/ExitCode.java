@@ -1,27 +1,27 @@
 package org.haarbiter.cli;
 
 /** The exit codes of {@code hactl}. The numbers are part of the interface and never change. */
-final class ExitCode {
+public final class ExitCode {
     /** Success. */
-    static final int OK = 0;
+    public static final int OK = 0;
     /** The arbiter rejected the command, or the switch did not end as requested. */
-    static final int REJECTED = 1;
+    public static final int REJECTED = 1;
     /** The command line or the settings are invalid. */
-    static final int USAGE = 2;
+    public static final int USAGE = 2;
     /** No master could be reached, or the Sentinel to import from could not. */
-    static final int UNREACHABLE = 3;
+    public static final int UNREACHABLE = 3;
     /** Masters respond, but there is no leader. */
-    static final int NO_LEADER = 4;
+    public static final int NO_LEADER = 4;
     /** No such group, member, master, switch or problem code; or the Sentinel has no such group. */
-    static final int NOT_FOUND = 5;
+    public static final int NOT_FOUND = 5;
     /** The command was sent, but its completion was not confirmed in time. */
-    static final int INCOMPLETE = 6;
+    public static final int INCOMPLETE = 6;
     /** The caller is not authenticated, or lacks the required role. */
-    static final int NOT_ALLOWED = 7;
+    public static final int NOT_ALLOWED = 7;
     /** {@code hactl check} found problems, and the worst is a warning. */
-    static final int WARNING = 8;
+    public static final int WARNING = 8;
     /** {@code hactl check} found at least one critical problem. */
-    static final int CRITICAL = 9;
+    public static final int CRITICAL = 9;
 
     private ExitCode() {}
 }

@@ -1,4 +1,4 @@
-/** The {@code hactl} client for the masters' admin API, with one class per command. */
+/** The types that all packages of {@code hactl} share: the process environment, errors and exit codes. */
 @NullMarked
 package org.haarbiter.cli;
 

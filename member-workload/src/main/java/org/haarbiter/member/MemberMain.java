@@ -13,7 +13,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.Properties;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
@@ -24,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.api.MemberServer;
 import org.haarbiter.member.concurrent.DaemonThreads;
@@ -103,12 +103,8 @@ public final class MemberMain implements Runnable {
     /** The build's version. */
     static final class Version implements CommandLine.IVersionProvider {
         @Override
-        public String[] getVersion() throws IOException {
-            Properties properties = new Properties();
-            try (InputStream in = Objects.requireNonNull(MemberMain.class.getResourceAsStream("member.properties"))) {
-                properties.load(in);
-            }
-            return new String[] {"member " + properties.getProperty("version")};
+        public String[] getVersion() {
+            return new String[] {"member " + BuildVersion.VERSION};
         }
     }
 

@@ -1,4 +1,4 @@
-/** The scheduling priority of threads on this host. */
+/** Facts about the running process: its build version and the scheduling priority of its threads. */
 @NullMarked
 package org.haarbiter.common.os;
 

@@ -1,0 +1,24 @@
+package org.haarbiter.cli.command;
+
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.common.api.AdminCommand;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "demote",
+        description = "Switches over from the primary to the best candidate, which the arbiter selects.")
+final class DemoteCommand extends GroupSwitchCommand {
+    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member's name.")
+    private String member = "";
+
+    @Override
+    int run(AdminClient client) throws CliException {
+        return runSwitch(
+                client,
+                member,
+                new AdminCommand.Demote(group(), member, user(), reason()),
+                (before, primary) -> !primary.equals(member));
+    }
+}

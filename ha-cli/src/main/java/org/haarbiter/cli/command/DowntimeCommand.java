@@ -1,0 +1,55 @@
+package org.haarbiter.cli.command;
+
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.common.api.AdminCommand;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "downtime",
+        description = {
+            "Marks a replica as under maintenance. During the downtime it is not promoted, it is removed from the read names, and its problems"
+                    + " are shown as expected and raise no alert. Run it again to change the reason and the end time."
+        })
+final class DowntimeCommand extends MutatingCommand {
+    @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
+    private String group = "";
+
+    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member; not the primary.")
+    private String member = "";
+
+    @ArgGroup(multiplicity = "1")
+    private @Nullable DurationOptions duration;
+
+    /** Either the duration of the downtime or the option to end it. */
+    static final class DurationOptions {
+        @Option(
+                names = "--for",
+                paramLabel = "DURATION",
+                description = "End automatically after this duration: 90s, 15m, 12h, 7d.")
+        private @Nullable String value;
+
+        @Option(names = "--end", description = "End the downtime now.")
+        private boolean end;
+    }
+
+    @Override
+    int run(AdminClient client) throws CliException {
+        String durationText = duration == null ? null : duration.value;
+        if (durationText == null || duration == null || duration.end) {
+            send(client, new AdminCommand.EndDowntime(group, member, user(), reason()));
+            return ExitCode.OK;
+        }
+        long durationMillis = DurationParser.parseMillis("--for", durationText);
+        if (durationMillis == 0) {
+            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be greater than 0)");
+        }
+        send(client, new AdminCommand.StartDowntime(group, member, durationMillis, user(), reason()));
+        return ExitCode.OK;
+    }
+}

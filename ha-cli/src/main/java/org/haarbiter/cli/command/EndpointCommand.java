@@ -1,0 +1,291 @@
+package org.haarbiter.cli.command;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Collectors;
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.cli.output.TablePrinter;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.EndpointGroupSpec;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.settings.SettingsException;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "endpoint",
+        description = {
+            "Manages endpoint groups. An endpoint group is a set of non-database addresses that the masters health-check, with a DNS name that resolves to the"
+                    + " usable ones."
+        },
+        subcommands = {
+            EndpointCommand.ListAll.class,
+            EndpointCommand.Show.class,
+            EndpointCommand.Set.class,
+            EndpointCommand.Remove.class,
+            EndpointCommand.Drain.class,
+            EndpointCommand.Undrain.class,
+            EndpointCommand.SetOverride.class
+        })
+final class EndpointCommand extends ParentCommand {
+
+    private static final String NAME = "The endpoint group, which is also its DNS name relative to the zone.";
+    private static final String ENDPOINT = "The endpoint's name in its group.";
+
+    EndpointCommand() {
+        super("missing subcommand: hactl endpoint list, show, set, remove, drain, undrain or override");
+    }
+
+    @Command(name = "list", description = "Lists all endpoint groups with their number of healthy endpoints.")
+    static final class ListAll extends ArbiterCommand {
+        @Override
+        int run(AdminClient client) throws CliException {
+            return show(client, "/v1/endpoints", EndpointsView.class, this::print);
+        }
+
+        private void print(EndpointsView view) {
+            TablePrinter printer = hactl().printer();
+            List<List<String>> rows = new ArrayList<>();
+            for (EndpointGroupView group : view.groups()) {
+                long healthy = group.endpoints().stream()
+                        .filter(endpoint -> endpoint.health().equals("healthy"))
+                        .count();
+                rows.add(List.of(
+                        group.name(),
+                        healthy + "/" + group.endpoints().size(),
+                        group.endpoints().stream()
+                                .filter(EndpointGroupView.EndpointView::served)
+                                .map(EndpointGroupView.EndpointView::name)
+                                .collect(Collectors.joining(", ")),
+                        group.settings().mode(),
+                        describe(group.settings().check()),
+                        group.problems().isEmpty()
+                                ? "-"
+                                : Integer.toString(group.problems().size())));
+            }
+            if (rows.isEmpty()) {
+                out().println("No endpoint groups (create one with hactl endpoint set NAME --file FILE --reason ...).");
+            } else {
+                out().print(printer.table(List.of("NAME", "HEALTHY", "SERVED", "MODE", "CHECK", "PROBLEMS"), rows));
+            }
+        }
+    }
+
+    @Command(
+            name = "show",
+            description =
+                    "Shows one endpoint group: each endpoint, whether it is in DNS, each master's check result, and the traffic shares.")
+    static final class Show extends ArbiterCommand {
+        @Parameters(paramLabel = "NAME", description = NAME)
+        private String name = "";
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            return show(
+                    client, "/v1/endpoints/" + AdminClient.urlEncode(name), EndpointGroupView.class, this::print);
+        }
+
+        private void print(EndpointGroupView view) {
+            TablePrinter printer = hactl().printer();
+            EndpointGroupSpec settings = view.settings();
+            out().println(printer.bold("Endpoints " + view.name()) + ", mode " + settings.mode() + ", min-healthy "
+                    + settings.minHealthy() + ", TTL " + settings.ttlSeconds() + " s");
+            out().println("Check: " + describe(settings.check()) + ", every "
+                    + settings.check().intervalMillis() + " ms, timeout "
+                    + settings.check().timeoutMillis() + " ms, rise "
+                    + settings.check().rise() + ", fall " + settings.check().fall());
+            out().println();
+            hactl().problemPrinter().print(view.problems());
+            List<List<String>> rows = new ArrayList<>();
+            for (EndpointGroupView.EndpointView endpoint : view.endpoints()) {
+                rows.add(List.of(
+                        endpoint.name(),
+                        endpoint.address(),
+                        endpoint.site().isEmpty() ? "-" : endpoint.site(),
+                        printer.state(endpoint.health()),
+                        TablePrinter.duration(Math.max(0, System.currentTimeMillis() - endpoint.sinceMillis())),
+                        endpoint.served() ? "in" : "out",
+                        endpoint.override().isEmpty() ? "-" : endpoint.override(),
+                        percent(endpoint.sharePerMille()),
+                        describeChecks(endpoint)));
+            }
+            out().print(printer.table(
+                    List.of("ENDPOINT", "ADDRESS", "SITE", "HEALTH", "FOR", "DNS", "OVERRIDE", "SHARE", "CHECKERS"),
+                    rows));
+            for (EndpointGroupView.EndpointView endpoint : view.endpoints()) {
+                if (!endpoint.override().isEmpty()) {
+                    out().println(endpoint.name() + " is " + endpoint.override() + " by " + endpoint.actor() + ": "
+                            + endpoint.reason());
+                }
+                for (EndpointGroupView.CheckResult checkResult : endpoint.checkResults()) {
+                    if (checkResult.result().equals("unhealthy")) {
+                        out().println(endpoint.name() + ", as checked by " + checkResult.master() + ": "
+                                + checkResult.detail());
+                    }
+                }
+            }
+            if (view.shares().size() > 1) {
+                out().println();
+                List<List<String>> regions = new ArrayList<>();
+                view.shares()
+                        .forEach((region, shares) -> regions.add(List.of(
+                                region.isEmpty() ? "(no region)" : region,
+                                shares.entrySet().stream()
+                                        .map(share -> share.getKey() + " " + percent(share.getValue()))
+                                        .collect(Collectors.joining(", ")))));
+                out().print(printer.table(List.of("CLIENTS OF", "ARE SENT TO"), regions));
+            }
+        }
+
+        private static String describeChecks(EndpointGroupView.EndpointView endpoint) {
+            return endpoint.checkResults().isEmpty()
+                    ? "-"
+                    : endpoint.checkResults().stream()
+                            .map(checkResult -> checkResult.master() + " " + checkResult.result())
+                            .collect(Collectors.joining(", "));
+        }
+
+        private static String percent(int perMille) {
+            return perMille == 0 ? "-" : String.format(Locale.ROOT, "%d.%d %%", perMille / 10, perMille % 10);
+        }
+    }
+
+    private static String describe(EndpointGroupSpec.Check check) {
+        String kind = check.kind().toUpperCase(Locale.ROOT) + " port " + check.port();
+        if (check.path().isEmpty()) {
+            return kind + (check.host().isEmpty() ? "" : " as " + check.host());
+        }
+        return kind + " " + check.path() + (check.host().isEmpty() ? "" : " of " + check.host()) + ", status "
+                + (check.expectedStatus() == 0 ? "200 to 399" : check.expectedStatus())
+                + (check.expectedBody().isEmpty() ? "" : ", body with '" + check.expectedBody() + "'");
+    }
+
+    @Command(
+            name = "set",
+            description = {
+                "Creates or updates an endpoint group and its health check from a file (docs/how-to/endpoint-groups.md). An existing group"
+                        + " is changed to match the file; endpoints that remain keep their state."
+            })
+    static final class Set extends MutatingCommand {
+        @Parameters(paramLabel = "NAME", description = NAME)
+        private String name = "";
+
+        @Option(names = "--file", required = true, paramLabel = "FILE", description = "The group, in YAML.")
+        private @Nullable Path file;
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            Path path = file;
+            if (path == null) {
+                throw new CliException(ExitCode.USAGE, "--file: missing (must be the group's file)");
+            }
+            EndpointGroupSpec spec;
+            try {
+                spec = EndpointFile.read(path);
+            } catch (SettingsException e) {
+                throw new CliException(ExitCode.USAGE, String.valueOf(e.getMessage()));
+            }
+            send(client, new AdminCommand.SetEndpoints(name, spec, user(), reason()));
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(name = "remove", description = "Removes an endpoint group and its DNS records.")
+    static final class Remove extends MutatingCommand {
+        @Parameters(paramLabel = "NAME", description = NAME)
+        private String name = "";
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            send(client, new AdminCommand.RemoveEndpoints(name, user(), reason()));
+            return ExitCode.OK;
+        }
+    }
+
+    /** A command for a single endpoint. */
+    abstract static class SingleEndpointCommand extends MutatingCommand {
+        @Parameters(index = "0", paramLabel = "NAME", description = NAME)
+        private String name = "";
+
+        @Parameters(index = "1", paramLabel = "ENDPOINT", description = ENDPOINT)
+        private String endpoint = "";
+
+        /** Creates an admin command for an endpoint. */
+        interface CommandFactory {
+            AdminCommand create(String group, String member, String actor, String reason);
+        }
+
+        /** The factory for the command that is sent to the masters. */
+        abstract CommandFactory commandFactory();
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            send(client, commandFactory().create(name, endpoint, user(), reason()));
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "drain",
+            description =
+                    "Removes an endpoint from DNS, regardless of its health, until it is undrained. Rejected if no other endpoint is healthy.")
+    static final class Drain extends SingleEndpointCommand {
+        @Override
+        CommandFactory commandFactory() {
+            return AdminCommand.DrainEndpoint::new;
+        }
+    }
+
+    @Command(name = "undrain", description = "Ends a drain: the endpoint returns to DNS once it is healthy.")
+    static final class Undrain extends SingleEndpointCommand {
+        @Override
+        CommandFactory commandFactory() {
+            return AdminCommand.UndrainEndpoint::new;
+        }
+    }
+
+    @Command(
+            name = "override",
+            description =
+                    "Overrides the health checks: keeps an endpoint in or out of DNS, by default as it is now, until --clear.")
+    static final class SetOverride extends SingleEndpointCommand {
+        /** Mutually exclusive options. Without one, the endpoint keeps its current state. */
+        static final class OverrideOptions {
+            @Option(names = "--up", description = "Force the endpoint into DNS.")
+            private boolean up;
+
+            @Option(
+                    names = "--down",
+                    description = "Force the endpoint out of DNS. Rejected if no other endpoint is healthy.")
+            private boolean down;
+
+            @Option(names = "--clear", description = "Clear the override, so that the health checks apply again.")
+            private boolean clear;
+        }
+
+        @ArgGroup
+        private @Nullable OverrideOptions overrideOptions;
+
+        @Override
+        CommandFactory commandFactory() {
+            OverrideOptions options = overrideOptions;
+            if (options == null) {
+                return AdminCommand.OverrideEndpoint::new;
+            }
+            if (options.clear) {
+                return AdminCommand.ClearEndpointOverride::new;
+            }
+            return options.up && !options.down
+                    ? AdminCommand.OverrideEndpointUp::new
+                    : AdminCommand.OverrideEndpointDown::new;
+        }
+    }
+}

@@ -1,0 +1,44 @@
+package org.haarbiter.cli.command;
+
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.SiteView;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "failback",
+        description = {
+            "Ends the evacuation of a site, and switches the evacuated groups back to their previous primaries."
+                    + " Prompts for confirmation."
+        })
+final class FailbackCommand extends RelocationCommand {
+    @Option(names = "--stay", description = "Only end the evacuation; every group stays where it is.")
+    private boolean stay;
+
+    @Override
+    int run(AdminClient client) throws CliException {
+        if (stay) {
+            send(client, AdminCommand.EndEvacuation::new);
+            return ExitCode.OK;
+        }
+        return super.run(client);
+    }
+
+    @Override
+    CommandFactory commandFactory() {
+        return AdminCommand.Failback::new;
+    }
+
+    @Override
+    String targetState() {
+        return "here";
+    }
+
+    @Override
+    String confirmationPrompt(SiteView view, long movable) {
+        return movable + " group(s) will return to site " + site() + ".";
+    }
+}

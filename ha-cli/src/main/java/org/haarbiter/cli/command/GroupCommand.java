@@ -1,0 +1,293 @@
+package org.haarbiter.cli.command;
+
+import static org.haarbiter.cli.client.AdminClient.urlEncode;
+
+import java.io.PrintWriter;
+import java.util.List;
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.cli.client.Clusters;
+import org.haarbiter.cli.output.TablePrinter;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.DnsNamesView;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.RegistrationView;
+import org.haarbiter.common.api.StatusView;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "group",
+        description = "Lists and shows groups, changes their policy, moves one to another cluster, or deletes one.",
+        subcommands = {
+            GroupCommand.ListAll.class,
+            GroupCommand.Show.class,
+            GroupHistoryCommand.class,
+            GroupCommand.Set.class,
+            GroupApplyCommand.class,
+            GroupEditCommand.class,
+            GroupMoveCommand.class,
+            GroupCommand.Forget.class
+        })
+final class GroupCommand extends ParentCommand {
+    static final List<String> HEADERS =
+            List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS");
+
+    GroupCommand() {
+        super(
+                "missing subcommand: hactl group list, hactl group show GROUP, hactl group history GROUP, hactl group set GROUP, hactl group apply -f FILE, hactl group edit GROUP, hactl group move GROUP, or"
+                        + " hactl group forget GROUP");
+    }
+
+    static String table(TablePrinter printer, List<GroupSummary> groups) {
+        return groups.isEmpty()
+                ? "No groups.\n"
+                : printer.table(HEADERS, groups.stream().map(GroupCommand::row).toList());
+    }
+
+    static List<String> row(GroupSummary group) {
+        return List.of(
+                group.name(),
+                TablePrinter.orDash(group.engine()),
+                group.state(),
+                TablePrinter.orDash(group.primary()),
+                TablePrinter.orDash(group.primaryAddress()),
+                Long.toString(group.epoch()),
+                group.health().healthyMembers() + "/" + group.health().members(),
+                TablePrinter.duration(group.health().maxLagMillis()),
+                group.dns());
+    }
+
+    @Command(name = "list", description = "Lists all groups, one per line.")
+    static final class ListAll extends ArbiterCommand {
+        @Override
+        int run(AdminClient client) throws CliException {
+            return show(client, "/v1/status", StatusView.class, status -> print(status.groups()));
+        }
+
+        @Override
+        int run(Clusters clusters) throws CliException {
+            return clusters.spansMultiple() ? FleetStatus.show(hactl(), clusters, true) : super.run(clusters);
+        }
+
+        private void print(List<GroupSummary> groups) {
+            out().print(table(hactl().printer(), groups));
+            for (GroupSummary group : groups) {
+                if (!group.pendingMembers().isEmpty()) {
+                    out().println(group.name() + " is registered, but no heartbeat was received from the agents of "
+                            + String.join(", ", group.pendingMembers())
+                            + " (start ha-agent beside these servers; hactl group show "
+                            + group.name() + ")");
+                }
+            }
+        }
+    }
+
+    @Command(
+            name = "set",
+            description = {
+                "Changes a group's policy, such as its durability and its priority in a mass failure. Omitted options are left unchanged."
+                        + " The arbiter reconfigures the servers to match."
+            })
+    static final class Set extends MutatingCommand {
+        @Parameters(paramLabel = "GROUP", description = "The group's name.")
+        private String group = "";
+
+        @Mixin
+        private PolicyOptions policy = new PolicyOptions();
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            PolicyPatch patch = policy.toPatch();
+            if (patch.equals(PolicyPatch.NONE)) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "nothing to change: give --durability, --max-lag-millis, --max-lag-transactions,"
+                                + " --on-no-sync-replica, --priority or --drills");
+            }
+            send(client, new AdminCommand.SetPolicy(group, patch, user(), reason()));
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "forget",
+            description = {
+                "Deletes a decommissioned group from hactl status, alerts and DNS. Stop its servers and their agents first:"
+                        + " while agents report, the group would be adopted again. Prompts for confirmation.",
+                "For a group that is not adopted yet, cancels the registration made by hactl import; the group is then adopted based on what its agents"
+                        + " report."
+            })
+    static final class Forget extends MutatingCommand {
+        @Parameters(paramLabel = "GROUP", description = "The group's name.")
+        private String group = "";
+
+        @Option(
+                names = {"-y", "--yes"},
+                description = "Do not prompt for confirmation.")
+        private boolean yes;
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            checkReason();
+            if (!yes
+                    && client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class)
+                                    .epoch()
+                            > 0) {
+                confirm("The arbiter will delete " + group + " with all its members and DNS records.", group);
+            }
+            send(client, new AdminCommand.DeleteGroup(group, user(), reason()));
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(name = "show", description = "Shows one group in detail: members, positions, lease and DNS.")
+    static final class Show extends ArbiterCommand {
+        @Parameters(paramLabel = "GROUP", description = "The group's name.")
+        private String group = "";
+
+        @Option(names = "--positions", description = "Show full replication positions.")
+        private boolean positions;
+
+        @Override
+        int run(AdminClient client) throws CliException {
+            return show(
+                    client, "/v1/groups/" + urlEncode(group), GroupView.class, view -> print(hactl(), view, positions));
+        }
+
+        static void print(Hactl hactl, GroupView view, boolean positions) {
+            PrintWriter out = hactl.context().out();
+            TablePrinter printer = hactl.printer();
+            out.println(printer.bold("Group " + view.name()) + ": " + printer.state(view.state())
+                    + (view.primary().isEmpty()
+                            ? ""
+                            : ", primary " + view.primary() + ", epoch " + view.epoch() + ", "
+                                    + view.guarantees().durability()));
+            hactl.problemPrinter().print(view.problems());
+            RegistrationView expected = view.registration();
+            if (expected != null) {
+                out.println("Registered:      " + expected.engine() + " at " + String.join(", ", expected.members())
+                        + ", durability " + expected.durability() + " (" + expected.actor() + ": " + expected.reason()
+                        + ")");
+                out.println("Missing agents:  "
+                        + (expected.pendingMembers().isEmpty()
+                                ? "none"
+                                : String.join(", ", expected.pendingMembers())
+                                        + " (start ha-agent beside these servers)"));
+            }
+            if (!view.phase().equals("steady") && !view.phase().equals("none")) {
+                out.println("Phase:           " + view.phase() + " for "
+                        + TablePrinter.duration(view.phaseMillis()) + ": "
+                        + view.phaseDetail());
+            }
+            StatusCommand.printScheduled(out, view.name(), view.scheduled());
+            if (!view.guarantees().durability().isEmpty()) {
+                out.println("Acknowledgement: " + view.guarantees().ackDescription() + " (desired: "
+                        + view.guarantees().desiredAcks() + ")");
+                out.println("Without masters: "
+                        + (view.guarantees().peers().isEmpty()
+                                ? "the primary would be fenced"
+                                : "the primary stays writable while the agents of "
+                                        + String.join(", ", view.guarantees().peers()) + " renew its lease"));
+                out.println("Agent lost:      " + view.guarantees().agentLossProtection());
+            }
+            out.println();
+            out.print(printer.table(
+                    List.of(
+                            "MEMBER",
+                            "SITE",
+                            "ADDRESS",
+                            "ROLE",
+                            "STATE",
+                            "WRITES",
+                            "LAG",
+                            "BEHIND",
+                            "TO APPLY",
+                            "LAST SEEN",
+                            "LEASE"),
+                    view.members().stream()
+                            .map(member -> row(member, view.guarantees().unit()))
+                            .toList()));
+            if (positions) {
+                out.println();
+                view.members()
+                        .forEach(member -> out.println(member.name() + " received "
+                                + TablePrinter.orDash(member.replication().received()) + ", applied "
+                                + TablePrinter.orDash(member.replication().applied())));
+            }
+            print(out, printer, view.dns());
+        }
+
+        private static List<String> row(MemberView member, String unit) {
+            Long lastSeenMillisAgo = member.agent().lastSeenMillisAgo();
+            Long leaseMillis = member.writes().leaseRemainingMillis();
+            return List.of(
+                    member.name(),
+                    TablePrinter.orDash(member.site()),
+                    TablePrinter.orDash(member.address()),
+                    member.role(),
+                    member.state(),
+                    writeState(member),
+                    TablePrinter.duration(member.replication().lagMillis()),
+                    formatCount(member.replication().transactionsBehind(), unit),
+                    formatCount(member.replication().transactionsToApply(), unit),
+                    lastSeenMillisAgo == null ? "never" : TablePrinter.duration(lastSeenMillisAgo) + " ago",
+                    leaseMillis != null && leaseMillis > 0 ? "expires in " + TablePrinter.duration(leaseMillis) : "-");
+        }
+
+        private static String formatCount(@Nullable Long count, String unit) {
+            return count == null
+                    ? "-"
+                    : count
+                            + switch (unit) {
+                                case "bytes" -> " B";
+                                case "messages" -> " msg";
+                                default -> " trx";
+                            };
+        }
+
+        private static String writeState(MemberView member) {
+            if (member.state().equals("unreachable")) {
+                return "?";
+            }
+            if (member.writes().writableEpoch() > 0) {
+                return "writable@" + member.writes().writableEpoch();
+            }
+            if (member.writes().writable()) {
+                return "WRITABLE";
+            }
+            if (member.writes().sealedEpoch() > 0) {
+                return "sealed@" + member.writes().sealedEpoch();
+            }
+            return member.writes().fencedEpoch() > 0
+                    ? "fenced@" + member.writes().fencedEpoch()
+                    : "read-only";
+        }
+
+        private static void print(PrintWriter out, TablePrinter printer, DnsNamesView names) {
+            if (names.state().equals("none")) {
+                return;
+            }
+            out.println();
+            out.println("DNS: " + printer.state(names.state()) + ", epoch " + names.publishedEpoch()
+                    + " on every server" + (names.detail().isEmpty() ? "" : ": " + names.detail()));
+            for (DnsNamesView.Name name : names.desired()) {
+                out.println("  " + name.name() + " -> "
+                        + (name.addresses().isEmpty() ? "(no address)" : String.join(", ", name.addresses())) + " (ttl "
+                        + name.ttlSeconds() + " s)"
+                        + (name.rule().isEmpty() ? "" : ", " + name.rule()));
+            }
+            for (DnsNamesView.Server server : names.servers()) {
+                out.println("  " + server.server() + " " + printer.state(server.state())
+                        + (server.detail().isEmpty() ? "" : ": " + server.detail()));
+            }
+        }
+    }
+}

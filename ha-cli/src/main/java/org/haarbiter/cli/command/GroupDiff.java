@@ -1,0 +1,109 @@
+package org.haarbiter.cli.command;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.api.GroupSettings;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.TrafficClassSpec;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The changes that bring a group to its desired settings.
+ *
+ * @param policy the changes to the policy; a field is null if it is unchanged
+ * @param upserted the classes to create or change
+ * @param removed the names of the classes to remove
+ * @param lines the same changes for display, one line each
+ */
+record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<String> removed, List<Line> lines) {
+
+    /**
+     * One changed setting.
+     *
+     * @param setting such as {@code priority} or {@code class marketing}
+     * @param from the current value; empty if the setting is added
+     * @param to the desired value; empty if the setting is removed
+     */
+    record Line(String setting, String from, String to) {
+        @Override
+        public String toString() {
+            if (from.isEmpty()) {
+                return "+ " + setting + ": " + to;
+            }
+            return to.isEmpty() ? "- " + setting + ": " + from : "~ " + setting + ": " + from + " -> " + to;
+        }
+    }
+
+    /** Computes the difference between the current and the desired settings. */
+    static GroupDiff of(GroupSettings current, GroupSettings desired) {
+        List<Line> lines = new ArrayList<>();
+        PolicyPatch currentPolicy = current.policy();
+        PolicyPatch desiredPolicy = desired.policy();
+        PolicyPatch policy = new PolicyPatch(
+                diffField(lines, "durability", currentPolicy.durability(), desiredPolicy.durability()),
+                diffField(lines, "max-lag-millis", currentPolicy.maxLagMillis(), desiredPolicy.maxLagMillis()),
+                diffField(
+                        lines,
+                        "max-lag-transactions",
+                        currentPolicy.maxLagTransactions(),
+                        desiredPolicy.maxLagTransactions()),
+                diffField(
+                        lines, "on-no-sync-replica", currentPolicy.onNoSyncReplica(), desiredPolicy.onNoSyncReplica()),
+                diffField(lines, "priority", currentPolicy.priority(), desiredPolicy.priority()),
+                diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()));
+        List<TrafficClassSpec> upserted = new ArrayList<>();
+        List<String> removed = new ArrayList<>();
+        if (desired.trafficClasses() != null) {
+            Map<String, TrafficClassSpec> before = byName(current.trafficClasses());
+            Map<String, TrafficClassSpec> after = byName(desired.trafficClasses());
+            TreeSet<String> names = new TreeSet<>(before.keySet());
+            names.addAll(after.keySet());
+            for (String name : names) {
+                TrafficClassSpec currentClass = before.get(name);
+                TrafficClassSpec desiredClass = after.get(name);
+                if (Objects.equals(currentClass, desiredClass)) {
+                    continue;
+                }
+                lines.add(new Line("class " + name, describe(currentClass), describe(desiredClass)));
+                if (desiredClass == null) {
+                    removed.add(name);
+                } else {
+                    upserted.add(desiredClass);
+                }
+            }
+        }
+        return new GroupDiff(policy, List.copyOf(upserted), List.copyOf(removed), List.copyOf(lines));
+    }
+
+    private static <T> @Nullable T diffField(
+            List<Line> lines, String setting, @Nullable T current, @Nullable T desired) {
+        if (desired == null || desired.equals(current)) {
+            return null;
+        }
+        lines.add(new Line(setting, String.valueOf(current), desired.toString()));
+        return desired;
+    }
+
+    private static Map<String, TrafficClassSpec> byName(@Nullable List<TrafficClassSpec> classes) {
+        TreeMap<String, TrafficClassSpec> byName = new TreeMap<>();
+        if (classes != null) {
+            classes.forEach(spec -> byName.put(spec.name(), spec));
+        }
+        return byName;
+    }
+
+    private static String describe(@Nullable TrafficClassSpec rule) {
+        if (rule == null) {
+            return "";
+        }
+        if (rule.pins().isEmpty()) {
+            return "follows " + rule.target();
+        }
+        return "pinned to " + String.join(", ", rule.pins())
+                + (rule.fallback().equals("none") ? "" : ", falls back to " + rule.fallback());
+    }
+}

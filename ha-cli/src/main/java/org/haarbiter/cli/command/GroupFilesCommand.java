@@ -1,0 +1,160 @@
+package org.haarbiter.cli.command;
+
+import static org.haarbiter.cli.client.AdminClient.urlEncode;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.cli.output.TablePrinter;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.GroupSettings;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.PolicyPatch;
+import org.haarbiter.common.api.TrafficClassSpec;
+
+/** The base class of the commands that make groups match their files. */
+abstract class GroupFilesCommand extends ArbiterCommand {
+
+    /**
+     * The result for one group.
+     *
+     * @param name the group
+     * @param changes the differences from the files
+     * @param rejected the masters' reason for rejecting a change; empty if all changes were accepted or none was sent
+     */
+    record GroupOutcome(String name, List<GroupDiff.Line> changes, String rejected) {}
+
+    /**
+     * The result for all files.
+     *
+     * @param groups the result of each group, by name
+     * @param applied false for a dry run
+     */
+    record Outcome(List<GroupOutcome> groups, boolean applied) {}
+
+    /**
+     * Applies the differences, and prints them.
+     *
+     * @param dryRun true to only print the differences
+     * @return the exit code
+     */
+    final int applyAll(AdminClient client, SortedMap<String, GroupSettings> desired, boolean dryRun, String reason)
+            throws CliException {
+        List<GroupOutcome> groups = new ArrayList<>();
+        boolean rejected = false;
+        for (Map.Entry<String, GroupDiff> entry : diffAll(client, desired).entrySet()) {
+            String rejection = dryRun ? "" : apply(client, entry.getKey(), entry.getValue(), reason);
+            rejected |= !rejection.isEmpty();
+            GroupOutcome outcome =
+                    new GroupOutcome(entry.getKey(), entry.getValue().lines(), rejection);
+            groups.add(outcome);
+            if (!hactl().isMachineOutput()) {
+                print(outcome);
+            }
+        }
+        if (hactl().isMachineOutput()) {
+            hactl().print(toJson(new Outcome(groups, !dryRun)));
+        } else {
+            printSummary(groups, dryRun);
+        }
+        return rejected ? ExitCode.REJECTED : ExitCode.OK;
+    }
+
+    /** The difference of each group. All groups are compared before anything is changed. */
+    private static SortedMap<String, GroupDiff> diffAll(AdminClient client, SortedMap<String, GroupSettings> desired)
+            throws CliException {
+        TreeMap<String, GroupDiff> differences = new TreeMap<>();
+        List<String> problems = new ArrayList<>();
+        for (Map.Entry<String, GroupSettings> entry : desired.entrySet()) {
+            String name = entry.getKey();
+            try {
+                differences.put(name, GroupDiff.of(fetchSettings(client, name), entry.getValue()));
+            } catch (CliException e) {
+                if (e.exitCode() != ExitCode.NOT_FOUND) {
+                    throw e;
+                }
+                problems.add(String.valueOf(e.getMessage()));
+            }
+        }
+        if (!problems.isEmpty()) {
+            throw new CliException(ExitCode.NOT_FOUND, String.join("\n", problems) + "\nnothing was changed");
+        }
+        return differences;
+    }
+
+    /** Fetches the current settings of a group. A group that is not adopted has none and is reported as not found. */
+    static GroupSettings fetchSettings(AdminClient client, String name) throws CliException {
+        GroupSettings settings = client.read(client.get("/v1/groups/" + urlEncode(name)), GroupView.class)
+                .settings();
+        if (settings == null) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "group '" + name + "' is not adopted yet (hactl group show " + name
+                            + " shows what adoption is waiting for)");
+        }
+        return settings;
+    }
+
+    /** Sends the changes until one is rejected. Returns the rejection message, or empty if all were accepted. */
+    private String apply(AdminClient client, String group, GroupDiff difference, String reason) throws CliException {
+        List<AdminCommand> commands = new ArrayList<>();
+        String user = hactl().context().user();
+        if (!difference.policy().equals(PolicyPatch.NONE)) {
+            commands.add(new AdminCommand.SetPolicy(group, difference.policy(), user, reason));
+        }
+        // Remove first, so that the group stays within its limit on traffic classes.
+        for (String name : difference.removed()) {
+            commands.add(new AdminCommand.RemoveTrafficClass(
+                    group, new TrafficClassSpec(name, "", List.of(), ""), user, reason));
+        }
+        for (TrafficClassSpec spec : difference.upserted()) {
+            commands.add(new AdminCommand.SetTrafficClass(group, spec, user, reason));
+        }
+        for (AdminCommand command : commands) {
+            CommandResponse response = submit(client, command);
+            if (!response.result().accepted()) {
+                return response.result().message();
+            }
+        }
+        return "";
+    }
+
+    private void print(GroupOutcome group) {
+        TablePrinter printer = hactl().printer();
+        if (!group.changes().isEmpty()) {
+            out().println(printer.bold("Group " + group.name()));
+            group.changes().forEach(line -> out().println("  " + line));
+        }
+        if (!group.rejected().isEmpty()) {
+            out().println("  ! " + printer.problem("rejected: " + group.rejected()));
+        }
+    }
+
+    private void printSummary(List<GroupOutcome> groups, boolean dryRun) {
+        long changedCount = groups.stream().filter(g -> !g.changes().isEmpty()).count();
+        long rejected = groups.stream().filter(g -> !g.rejected().isEmpty()).count();
+        out().println(groups.size() + " group(s): " + (changedCount - rejected)
+                + (dryRun ? " would change, " : " changed, ")
+                + (groups.size() - changedCount) + " unchanged"
+                + (rejected > 0
+                        ? ", " + rejected
+                                + " rejected (the other changes remain in effect; fix the file and apply it again)"
+                        : "")
+                + (dryRun ? "; nothing was changed" : ""));
+    }
+
+    private static String toJson(Outcome outcome) throws CliException {
+        try {
+            return new ObjectMapper().writeValueAsString(outcome);
+        } catch (JsonProcessingException e) {
+            throw new CliException(ExitCode.USAGE, "cannot serialize as JSON: " + e.getOriginalMessage());
+        }
+    }
+}

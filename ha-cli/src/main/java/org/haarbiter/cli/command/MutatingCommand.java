@@ -1,0 +1,64 @@
+package org.haarbiter.cli.command;
+
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.CommandResult;
+import picocli.CommandLine.Option;
+
+/** A command that changes state. It requires a reason and is recorded in the audit log with the operator's name. */
+abstract class MutatingCommand extends ArbiterCommand {
+
+    @Option(
+            names = "--reason",
+            required = true,
+            paramLabel = "TEXT",
+            description = "The reason, recorded in the audit log.")
+    private String reason = "";
+
+    final void checkReason() throws CliException {
+        if (reason.isBlank()) {
+            throw new CliException(ExitCode.USAGE, "--reason: empty (must give a reason for the audit log)");
+        }
+    }
+
+    final String user() {
+        return hactl().context().user();
+    }
+
+    final String reason() {
+        return reason.strip();
+    }
+
+    /** Sends the command and prints the result; throws if it is rejected. */
+    final CommandResult send(AdminClient client, AdminCommand command) throws CliException {
+        checkReason();
+        CommandResponse response = submit(client, command);
+        CommandResult result = response.result();
+        if (!result.accepted()) {
+            throw new CliException(ExitCode.REJECTED, "rejected: " + result.message(), response.body());
+        }
+        if (hactl().isMachineOutput()) {
+            hactl().print(response.body());
+        } else {
+            out().println(result.message());
+        }
+        out().flush();
+        return result;
+    }
+
+    /**
+     * Sleeps between polls of the masters.
+     *
+     * @param interruptMessage shown on an interrupt; describes the work that continues in the background
+     */
+    static void sleep(long millis, String interruptMessage) throws CliException {
+        try {
+            Thread.sleep(millis);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CliException(ExitCode.INCOMPLETE, "interrupted; " + interruptMessage);
+        }
+    }
+}

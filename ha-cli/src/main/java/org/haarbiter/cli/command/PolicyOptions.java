@@ -1,0 +1,60 @@
+package org.haarbiter.cli.command;
+
+import org.haarbiter.common.api.PolicyPatch;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** A group's policy, as options of a command. */
+final class PolicyOptions {
+
+    @Option(
+            names = "--durability",
+            paramLabel = "MODE",
+            description = {
+                "lossless: a switch never loses an acknowledged write. bounded: fail over automatically only to a replica"
+                        + " within the lag limits. available: fail over to the most advanced replica."
+            })
+    private @Nullable String durability;
+
+    @Option(
+            names = "--max-lag-millis",
+            paramLabel = "MS",
+            description = "With bounded: the maximum lag of a candidate, in milliseconds; 0 for no limit.")
+    private @Nullable Long maxLagMillis;
+
+    @Option(
+            names = "--max-lag-transactions",
+            paramLabel = "N",
+            description =
+                    "With bounded: the maximum number of transactions that a candidate may be missing; 0 for no limit.")
+    private @Nullable Long maxLagTransactions;
+
+    @Option(
+            names = "--on-no-sync-replica",
+            paramLabel = "POLICY",
+            description = {
+                "With lossless, what to do when no sync replica is left. wait: writes wait for one, unless the primary denies"
+                        + " access to all replicas. degrade: writes continue, and no switch is automatic until a sync replica is back."
+                        + " block: writes always wait."
+            })
+    private @Nullable String onNoSyncReplica;
+
+    @Option(
+            names = "--priority",
+            paramLabel = "N",
+            description = "The order when many groups must switch at once, from 1 (first) to 9 (last); 5 if never set.")
+    private @Nullable Long priority;
+
+    @Option(
+            names = "--drills",
+            paramLabel = "POLICY",
+            description = {
+                "What hactl drill may do to the group. none: nothing. switchover: perform a switchover. kill: perform a switchover or kill the primary's"
+                        + " server."
+            })
+    private @Nullable String drills;
+
+    PolicyPatch toPatch() {
+        return new PolicyPatch(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills);
+    }
+}

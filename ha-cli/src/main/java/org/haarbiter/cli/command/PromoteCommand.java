@@ -1,0 +1,44 @@
+package org.haarbiter.cli.command;
+
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.common.api.AdminCommand;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "promote",
+        description = {
+            "Makes a member the primary: by a lossless switchover if the current primary is healthy, otherwise by a"
+                    + " failover. In a group that is not adopted, it designates the primary."
+        })
+final class PromoteCommand extends GroupSwitchCommand {
+
+    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member's name.")
+    private String member = "";
+
+    @Option(
+            names = "--accept-data-loss",
+            description =
+                    "Proceed even if it cannot be proved that no acknowledged write is lost. Prompts for confirmation.")
+    private boolean acceptDataLoss;
+
+    @Option(
+            names = {"-y", "--yes"},
+            description = "Do not prompt for confirmation.")
+    private boolean yes;
+
+    @Override
+    int run(AdminClient client) throws CliException {
+        checkReason();
+        if (acceptDataLoss && !yes) {
+            confirm("--accept-data-loss: acknowledged writes may be permanently lost.", group());
+        }
+        return runSwitch(
+                client,
+                member,
+                new AdminCommand.Promote(group(), member, acceptDataLoss, 0, user(), reason()),
+                (before, primary) -> primary.equals(member));
+    }
+}

@@ -1,0 +1,59 @@
+package org.haarbiter.cli.command;
+
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.common.api.AdminCommand;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "switchover",
+        description = {
+            "Moves the primary of a healthy group without data loss. The candidate catches up while the primary stays writable;"
+                    + " then the primary is fenced, and the candidate becomes writable once it has applied everything. If it does not catch up"
+                    + " in time, the old primary continues."
+        })
+final class SwitchoverCommand extends SwitchToCommand {
+    @ArgGroup
+    private @Nullable ScheduleOptions schedule;
+
+    private static final class ScheduleOptions {
+        @Option(
+                names = "--at",
+                required = true,
+                paramLabel = "TIME",
+                description = {
+                    "Schedule the switchover, even across leader changes: 03:30, or 2026-12-24T03:30. Replaces an earlier schedule; hactl status shows it."
+                })
+        private @Nullable String at;
+
+        @Option(names = "--cancel", required = true, description = "Cancel the scheduled switchover.")
+        private boolean cancel;
+    }
+
+    @Override
+    int run(AdminClient client) throws CliException {
+        String candidate = candidate();
+        ScheduleOptions options = schedule;
+        if (options != null && options.cancel) {
+            send(client, new AdminCommand.CancelSwitchover(group(), user(), reason()));
+            return ExitCode.OK;
+        }
+        String at = options == null ? null : options.at;
+        if (at != null) {
+            long timestampMillis = TimeParser.parseMillis("--at", at, ZonedDateTime.now(ZoneId.systemDefault()));
+            send(client, new AdminCommand.Switchover(group(), candidate, 0, timestampMillis, user(), reason()));
+            return ExitCode.OK;
+        }
+        return runSwitch(
+                client,
+                candidate,
+                new AdminCommand.Switchover(group(), candidate, 0, 0, user(), reason()),
+                (before, primary) -> candidate.isEmpty() ? !primary.equals(before) : primary.equals(candidate));
+    }
+}

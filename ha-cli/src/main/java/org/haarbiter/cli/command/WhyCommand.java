@@ -1,0 +1,70 @@
+package org.haarbiter.cli.command;
+
+import static org.haarbiter.cli.client.AdminClient.urlEncode;
+
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.client.AdminClient;
+import org.haarbiter.cli.output.OutageFormat;
+import org.haarbiter.cli.output.TablePrinter;
+import org.haarbiter.common.api.WhyView;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(name = "why", description = "Explains what the arbiter is doing for a group, and what blocks it.")
+final class WhyCommand extends ArbiterCommand {
+    @Parameters(paramLabel = "GROUP", description = "The group's name.")
+    private String group = "";
+
+    @Option(names = "--rules", description = "Also show the description of each rule.")
+    private boolean rules;
+
+    @Override
+    int run(AdminClient client) throws CliException {
+        return show(client, "/v1/groups/" + urlEncode(group) + "/why", WhyView.class, this::print);
+    }
+
+    private static String describeLastSwitch(WhyView view) {
+        WhyView.CompletedSwitch last = view.lastSuccessfulSwitch();
+        return last == null
+                ? "no successful switch within the last year: no other member has taken over (test with hactl drill "
+                        + view.group() + " --reason ...)"
+                : "last successful switch " + TimeParser.format(last.timestampMillis()) + ": " + last.to()
+                        + " took over from "
+                        + last.from() + " after " + OutageFormat.summary(last.outage()) + "; " + last.kind()
+                        + (last.drill() ? " (drill)" : "") + " by " + last.actor();
+    }
+
+    private void print(WhyView view) {
+        TablePrinter printer = hactl().printer();
+        out().println(printer.bold("Group " + view.group()) + ": " + printer.state(view.state()));
+        out().println(view.summary());
+        out().println();
+        hactl().problemPrinter().print(view.problems());
+        out().println(printer.bold("GUARANTEES"));
+        view.guarantees().forEach(message -> out().println("  - " + message));
+        if (!view.state().equals("not-adopted")) {
+            out().println("  - " + describeLastSwitch(view));
+        }
+        if (!view.stats().isEmpty()) {
+            out().println();
+            out().println(printer.bold("POSITIONS"));
+            view.stats().forEach(message -> out().println("  - " + message));
+        }
+        out().println();
+        out().println(printer.bold("RULES")
+                + ", in evaluation order; evaluation stops at the first rule that fires or blocks");
+        int width = view.rules().stream().mapToInt(r -> r.rule().length()).max().orElse(0);
+        for (WhyView.RuleView rule : view.rules()) {
+            out().println("  " + pad(rule.rule(), width) + "  " + printer.state(pad(rule.outcome(), 9)) + "  "
+                    + rule.message());
+            if (rules) {
+                out().println("  " + pad("", width) + "  " + rule.description());
+            }
+        }
+    }
+
+    private static String pad(String text, int width) {
+        return text + " ".repeat(Math.max(0, width - text.length()));
+    }
+}

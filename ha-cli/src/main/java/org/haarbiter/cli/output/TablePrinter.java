@@ -1,0 +1,106 @@
+package org.haarbiter.cli.output;
+
+import com.github.freva.asciitable.AsciiTable;
+import com.github.freva.asciitable.Column;
+import com.github.freva.asciitable.HorizontalAlign;
+import com.github.freva.asciitable.OverflowBehaviour;
+import com.github.freva.asciitable.Styler;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Formats borderless tables and optionally coloured text. */
+public record TablePrinter(boolean colored) {
+    private static final String RED = "31";
+    private static final String GREEN = "32";
+    private static final String YELLOW = "33";
+    private static final int MAX_CELL_WIDTH = 400;
+
+    /** Colours a state by its severity. */
+    public String state(String value) {
+        return switch (value.strip()) {
+            case "ok", "running", "leader", "served", "matches", "completed", "fires" -> colorize(GREEN, value);
+            case "down", "dead", "hung", "unreachable", "critical" -> colorize(RED, value);
+            case "degraded",
+                    "switching",
+                    "not-adopted",
+                    "paused",
+                    "pending",
+                    "unknown",
+                    "rejecting",
+                    "starting",
+                    "differs",
+                    "aborted",
+                    "superseded",
+                    "in-progress",
+                    "blocks",
+                    "warning",
+                    "out-of-sync" -> colorize(YELLOW, value);
+            default -> value;
+        };
+    }
+
+    public String problem(String message) {
+        return colorize(YELLOW, message);
+    }
+
+    public String bold(String text) {
+        return colorize("1", text);
+    }
+
+    private String colorize(String code, String text) {
+        return colored && !text.isBlank() ? "\u001b[" + code + "m" + text + "\u001b[0m" : text;
+    }
+
+    /** Colours a table cell. The padding stays uncoloured, so that lines can be trimmed. */
+    private String colorCell(String padded) {
+        String value = padded.strip();
+        return value.isEmpty() ? padded : padded.replace(value, state(value));
+    }
+
+    /** Formats a table. Columns are as wide as needed and never cut, so that names can be copied from them. */
+    public String table(List<String> headers, List<List<String>> rows) {
+        Column[] columns = headers.stream()
+                .map(header -> new Column()
+                        .header(header)
+                        .headerAlign(HorizontalAlign.LEFT)
+                        .dataAlign(HorizontalAlign.LEFT)
+                        .maxWidth(MAX_CELL_WIDTH, OverflowBehaviour.NEWLINE))
+                .toArray(Column[]::new);
+        Object[][] data = rows.stream().map(List::toArray).toArray(Object[][]::new);
+        String text = AsciiTable.builder()
+                .border(AsciiTable.NO_BORDERS)
+                .styler(new Styler() {
+                    @Override
+                    public List<String> styleCell(Column column, int row, int col, List<String> lines) {
+                        return lines.stream().map(TablePrinter.this::colorCell).toList();
+                    }
+                })
+                .data(columns, data)
+                .asString();
+        StringBuilder trimmed = new StringBuilder();
+        text.lines()
+                .filter(line -> !line.isBlank())
+                .forEach(line -> trimmed.append((line.startsWith(" ") ? line.substring(1) : line).stripTrailing())
+                        .append('\n'));
+        return trimmed.toString();
+    }
+
+    /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it is unknown. */
+    public static String duration(@Nullable Long millis) {
+        if (millis == null || millis < 0) {
+            return "-";
+        }
+        if (millis < 1_000) {
+            return millis + " ms";
+        }
+        if (millis < 120_000) {
+            return String.format(Locale.ROOT, "%.1f s", millis / 1_000.0);
+        }
+        return millis < 7_200_000 ? millis / 60_000 + " min" : millis / 3_600_000 + " h";
+    }
+
+    public static String orDash(String text) {
+        return text.isEmpty() ? "-" : text;
+    }
+}

@@ -1,0 +1,19 @@
+package org.haarbiter.cli.command;
+
+import java.io.IOException;
+import org.haarbiter.cli.client.ClientConfig;
+import org.haarbiter.common.docs.SettingsPage;
+import org.junit.jupiter.api.Test;
+
+/** The reference of settings says what hactl reads. */
+class CliSettingsPageTest {
+    @Test
+    void referenceMatchesHactlSettings() throws IOException {
+        SettingsPage.check("## hactl.yaml", ClientConfig::from);
+    }
+
+    @Test
+    void referenceMatchesGroupFileSettings() throws IOException {
+        SettingsPage.check("## Files of groups", GroupFile::from);
+    }
+}

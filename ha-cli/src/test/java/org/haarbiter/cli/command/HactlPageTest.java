@@ -1,0 +1,262 @@
+package org.haarbiter.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.Reader;
+import java.io.Writer;
+import java.lang.reflect.RecordComponent;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.haarbiter.cli.CliEnvironment;
+import org.haarbiter.cli.sentinel.SentinelImport;
+import org.haarbiter.common.api.AuditLogView;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.api.EndpointGroupView;
+import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.PlanView;
+import org.haarbiter.common.api.ReportView;
+import org.haarbiter.common.api.SiteView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.WhyView;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.PositionalParamSpec;
+
+/**
+ * The marked parts of the page of commands are printed from the commands themselves; -Ddocs.rewrite=true writes them anew. What
+ * stands between them is written by hand.
+ */
+class HactlPageTest {
+    private static final Path PAGE = Path.of("..", "docs", "reference/hactl.md");
+    private static final Path README = Path.of("..", "README.md");
+
+    /** A command as the text names it, with the word after it. */
+    private static final Pattern COMMAND_MENTION =
+            Pattern.compile("`hactl (?:-o json )?([a-z][a-z-]*)(?: ([^ `]+))?[^`]*`");
+
+    private static final Pattern GENERATED_SECTION =
+            Pattern.compile("(<!-- from the program: ([a-z -]+) -->\n)(.*?)(<!-- by hand -->\n)", Pattern.DOTALL);
+
+    @Test
+    void referenceMatchesCommands() throws IOException {
+        CommandSpec root = root();
+        Map<String, String> sections = generateSections(root);
+        if (Boolean.getBoolean("docs.rewrite")) {
+            String written = GENERATED_SECTION
+                    .matcher(Files.readString(PAGE))
+                    .replaceAll(section -> Matcher.quoteReplacement(section.group(1)
+                            + sections.getOrDefault(section.group(2), section.group(3))
+                            + section.group(4)));
+            Files.writeString(PAGE, written);
+        }
+        Map<String, String> found = new LinkedHashMap<>();
+        for (MatchResult section :
+                GENERATED_SECTION.matcher(Files.readString(PAGE)).results().toList()) {
+            assertThat(found).as("parts that the page has twice").doesNotContainKey(section.group(2));
+            found.put(section.group(2), section.group(3));
+        }
+        assertThat(found.keySet()).containsExactlyElementsOf(sections.keySet());
+        sections.forEach((name, text) -> assertThat(found.get(name))
+                .as("part '%s' of docs/reference/hactl.md (-Ddocs.rewrite=true writes it anew)", name)
+                .isEqualTo(text));
+    }
+
+    @Test
+    void everyCommandHasExample() throws IOException {
+        String page = Files.readString(PAGE);
+        for (String command : commands(root()).keySet()) {
+            int section = page.indexOf("## hactl " + command + "\n");
+            assertThat(section).as("section of hactl %s", command).isNotNegative();
+            int end = page.indexOf("\n## ", section + 1);
+            assertThat(page.substring(section, end < 0 ? page.length() : end))
+                    .as("section of hactl %s", command)
+                    .containsPattern("(?m)^ {4}\\$ .*hactl (-o json )?" + command);
+        }
+    }
+
+    @Test
+    void everyDocumentedCommandExists() throws IOException {
+        List<Path> pages = new ArrayList<>(List.of(README));
+        try (Stream<Path> docs = Files.walk(Path.of("..", "docs"))) {
+            docs.filter(file -> file.toString().endsWith(".md")).forEach(pages::add);
+        }
+        List<String> unknown = new ArrayList<>();
+        CommandSpec root = root();
+        for (Path page : pages) {
+            for (MatchResult mention :
+                    COMMAND_MENTION.matcher(Files.readString(page)).results().toList()) {
+                CommandLine command = root.subcommands().get(mention.group(1));
+                String next = mention.group(2);
+                boolean known = command != null
+                        && (next == null
+                                || command.getSubcommands().isEmpty()
+                                || command.getCommandSpec().userObject() instanceof ArbiterCommand
+                                || command.getSubcommands().containsKey(next));
+                if (!known) {
+                    unknown.add(page.getFileName() + ": " + mention.group());
+                }
+            }
+        }
+        assertThat(unknown).isEmpty();
+    }
+
+    @Test
+    void commandNamesMatchClassNames() {
+        // Or else the command line doesn't find it, and is as slow as with all of them.
+        root().subcommands()
+                .forEach((name, command) -> assertThat(Hactl.commandName(
+                                command.getCommandSpec().userObject().getClass()))
+                        .isEqualTo(name));
+    }
+
+    private static CommandSpec root() {
+        CliEnvironment environment = new CliEnvironment(
+                Map.of(),
+                List.of(),
+                "nobody@nowhere",
+                false,
+                new BufferedReader(Reader.nullReader()),
+                new PrintWriter(Writer.nullWriter()),
+                new PrintWriter(Writer.nullWriter()));
+        return new Hactl(environment).commandLine().getCommandSpec();
+    }
+
+    /** Those that can be run, by their words, in the order of the help. */
+    private static Map<String, CommandSpec> commands(CommandSpec root) {
+        Map<String, CommandSpec> commands = new LinkedHashMap<>();
+        collect(root, "", commands);
+        return commands;
+    }
+
+    private static void collect(CommandSpec spec, String path, Map<String, CommandSpec> commands) {
+        if (spec.subcommands().isEmpty() || spec.userObject() instanceof ArbiterCommand) {
+            commands.put(path, spec);
+        }
+        spec.subcommands()
+                .forEach((name, command) ->
+                        collect(command.getCommandSpec(), path.isEmpty() ? name : path + " " + name, commands));
+    }
+
+    private static Map<String, String> generateSections(CommandSpec root) {
+        Map<String, String> sections = new LinkedHashMap<>();
+        StringBuilder common = new StringBuilder(tableHeader("option of every command"));
+        root.options().forEach(option -> common.append(row(option)));
+        sections.put("common options", common.toString());
+        StringBuilder codes = new StringBuilder(tableHeader("exit code"));
+        root.usageMessage()
+                .exitCodeList()
+                .forEach((code, description) -> codes.append("| ")
+                        .append(code)
+                        .append(" | ")
+                        .append(description)
+                        .append(" |\n"));
+        sections.put("exit codes", codes.toString());
+        sections.put("json", json());
+        commands(root).forEach((path, spec) -> sections.put(path, command(spec)));
+        return sections;
+    }
+
+    private static String tableHeader(String first) {
+        return "\n| " + first + " | meaning |\n| --- | --- |\n";
+    }
+
+    private static String command(CommandSpec spec) {
+        StringBuilder text = new StringBuilder("\n");
+        text.append(String.join(" ", spec.usageMessage().description())).append('\n');
+        // Options that every command has stand once, above.
+        List<OptionSpec> ownOptions = spec.options().stream()
+                .filter(o -> !o.inherited() && !isStandard(o))
+                .toList();
+        if (!ownOptions.isEmpty() || !spec.positionalParameters().isEmpty()) {
+            text.append(tableHeader("argument"));
+            for (PositionalParamSpec parameter : spec.positionalParameters()) {
+                text.append("| `")
+                        .append(parameter.paramLabel())
+                        .append(parameter.required() || parameter.group() != null ? "` | " : "` (may be left out) | ")
+                        .append(describe(parameter))
+                        .append(" |\n");
+            }
+            ownOptions.forEach(option -> text.append(row(option)));
+        }
+        return text.toString();
+    }
+
+    private static boolean isStandard(OptionSpec option) {
+        return option.usageHelp() || option.versionHelp();
+    }
+
+    private static String row(OptionSpec option) {
+        String value = option.arity().max() == 0 ? "" : " " + option.paramLabel();
+        String negated = option.negatable() ? ", `--no-" + option.longestName().substring(2) + "`" : "";
+        return "| "
+                + Arrays.stream(option.names())
+                        .map(name -> "`" + name + value + "`")
+                        .collect(Collectors.joining(", "))
+                + negated
+                + (option.required() && option.group() == null ? " (required)" : "")
+                + " | " + describe(option) + " |\n";
+    }
+
+    private static String describe(ArgSpec argument) {
+        String text = String.join(" ", argument.description());
+        String alternative =
+                argument.group() != null && argument.group().multiplicity().equals(CommandLine.Range.valueOf("1"))
+                        ? " Exactly one of "
+                                + argument.group().args().stream()
+                                        .map(a -> a instanceof OptionSpec o ? o.longestName() : a.paramLabel())
+                                        .map(name -> "`" + name + "`")
+                                        .collect(Collectors.joining(" and "))
+                                + " is given."
+                        : "";
+        return (text + alternative).replace("|", "\\|");
+    }
+
+    private static String json() {
+        Map<String, Class<? extends Record>> responses = new LinkedHashMap<>();
+        responses.put("hactl -o json status", StatusView.class);
+        responses.put("hactl -o json group list", StatusView.class);
+        responses.put("hactl -o json group show GROUP", GroupView.class);
+        responses.put("hactl -o json why GROUP", WhyView.class);
+        responses.put("hactl -o json check", CheckReport.class);
+        responses.put("hactl -o json explain CODE", TroubleshootingGuide.Entry.class);
+        responses.put("hactl -o json plan GROUP", PlanView.class);
+        responses.put("hactl -o json evacuate SITE --dry-run", SiteView.class);
+        responses.put("hactl -o json endpoint list", EndpointsView.class);
+        responses.put("hactl -o json endpoint show NAME", EndpointGroupView.class);
+        responses.put("hactl -o json log GROUP", AuditLogView.class);
+        responses.put("hactl -o json report", ReportView.class);
+        responses.put("hactl -o json master list", MastersView.class);
+        responses.put("hactl -o json import sentinel HOST:PORT", SentinelImport.class);
+        responses.put("an accepted or refused act", CommandResult.class);
+        StringBuilder text = new StringBuilder("\n| command | members of the answer |\n| --- | --- |\n");
+        responses.forEach(
+                (command, type) -> text.append(command.startsWith("hactl") ? "| `" + command + "`" : "| " + command)
+                        .append(" | ")
+                        .append(fields(type).map(name -> "`" + name + "`").collect(Collectors.joining(", ")))
+                        .append(" |\n"));
+        return text.toString();
+    }
+
+    /** The members of a record's JSON. */
+    private static Stream<String> fields(Class<?> type) {
+        return Arrays.stream(type.getRecordComponents()).map(RecordComponent::getName);
+    }
+}

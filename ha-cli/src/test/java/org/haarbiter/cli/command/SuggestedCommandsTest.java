@@ -1,0 +1,191 @@
+package org.haarbiter.cli.command;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.Reader;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.cli.CliEnvironment;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine;
+
+/**
+ * Whoever reads a sentence at night pastes the command that it names. So each "(hactl ...)" and 'hactl ...' of the sources and of the played transcripts must
+ * be taken by hactl's own command line, with group, member and reason, up to where the sentence goes on.
+ */
+class SuggestedCommandsTest {
+    private static final Path SOURCES = Path.of("..");
+
+    /** A command that a person is to give, in brackets; general words about hactl stand outside of them. */
+    private static final Pattern PARENTHESIZED =
+            Pattern.compile("\\(?(?:first: |or )?hactl ((?:[^()\"]|\\.\\.\\.)+)\\)");
+
+    /** A command in a problem's remedy. One whose name is a variable in the source is checked in the transcripts only. */
+    private static final Pattern QUOTED = Pattern.compile("'hactl (?!1 )([^']+)'");
+
+    /** What belongs to a sentence that goes on behind a command. */
+    private static final Pattern PROSE_WORD = Pattern.compile("^(?:[a-z]+|[A-Z_]+|1)$");
+
+    /** Reading all commands takes longer than parsing a hundred lines. */
+    private static final CommandLine HACTL = hactl();
+
+    private static final Pattern LITERAL = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*)\"");
+
+    @Test
+    void commandsInScenarioFilesParse() throws IOException {
+        List<String> invalid = new ArrayList<>();
+        int found = 0;
+        Path directory = SOURCES.resolve("ha-master/src/test/resources/scenarios");
+        try (Stream<Path> files = Files.list(directory)) {
+            for (Path file : files.sorted().toList()) {
+                for (String line : Files.readAllLines(file)) {
+                    found += check(file.getFileName() + ": ", line, invalid);
+                }
+            }
+        }
+        assertThat(found).isGreaterThan(20);
+        assertThat(invalid).isEmpty();
+    }
+
+    @Test
+    void commandsInSourcesParse() throws IOException {
+        List<String> invalid = new ArrayList<>();
+        int found = 0;
+        for (String module : List.of("ha-common", "ha-agent", "ha-master", "ha-cli")) {
+            try (Stream<Path> files = Files.walk(SOURCES.resolve(module).resolve("src/main/java"))) {
+                for (Path file : files.filter(f -> f.toString().endsWith(".java"))
+                        .sorted()
+                        .toList()) {
+                    for (String text : stringLiterals(Files.readString(file))) {
+                        found += check(file.getFileName() + ": ", text, invalid);
+                    }
+                }
+            }
+        }
+        assertThat(found).isGreaterThan(40);
+        assertThat(invalid).isEmpty();
+    }
+
+    @Test
+    void detectsInvalidCommands() {
+        List<String> invalid = new ArrayList<>();
+        check("", "no proof (hactl promote --accept-data-loss overrides)", invalid);
+        check("", "it is away (hactl rebuild saves them)", invalid);
+        check("", "it is paused (hactl resume ends it)", invalid);
+        check("", "it is paused (hactl ack shop)", invalid);
+        check("", "Run 'hactl ack shop'.", invalid);
+        assertThat(invalid).hasSize(5);
+        check("", "Run 'hactl ack shop --reason ...', then 'hactl group set'.", invalid);
+        check("", "no proof (hactl promote shop db2 --accept-data-loss --reason ... overrides)", invalid);
+        check("", "it waits (hactl why shop says for what)", invalid);
+        assertThat(invalid).hasSize(5);
+    }
+
+    /** Notes the commands of a text that can't be pasted; returns how many it names. */
+    private static int check(String location, String text, List<String> invalid) {
+        int found = 0;
+        Matcher quoted = QUOTED.matcher(text);
+        while (quoted.find()) {
+            found++;
+            List<String> tokens = List.of(quoted.group(1).split(" "));
+            if (!isValidCommand(tokens) && !isCommandName(tokens)) {
+                invalid.add(location + quoted.group());
+            }
+        }
+        Matcher parenthesized = PARENTHESIZED.matcher(quoted.replaceAll(""));
+        while (parenthesized.find()) {
+            found++;
+            if (!parses(parenthesized.group(1).strip())) {
+                invalid.add(location + "hactl " + parenthesized.group(1));
+            }
+        }
+        return found;
+    }
+
+    /** A remedy may refer to a command by its name alone. */
+    private static boolean isCommandName(List<String> tokens) {
+        CommandLine command = HACTL;
+        for (String token : tokens) {
+            command = command.getSubcommands().get(token);
+            if (command == null) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** The words up to some word are a whole command, and what follows is a part of the sentence. */
+    private static boolean parses(String text) {
+        List<String> tokens = List.of(text.replaceAll("[,;:]( |$)", "$1").split("\\s+"));
+        for (int end = tokens.size(); end > 0; end--) {
+            boolean restIsProse = tokens.subList(end, tokens.size()).stream()
+                    .allMatch(token -> PROSE_WORD.matcher(token).matches() || token.contains("'"));
+            if (restIsProse && isValidCommand(tokens.subList(0, end))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static boolean isValidCommand(List<String> tokens) {
+        try {
+            CommandLine.ParseResult parsed =
+                    HACTL.parseArgs(tokens.stream().map(w -> w.replace("'", "")).toArray(String[]::new));
+            while (parsed.hasSubcommand()) {
+                parsed = parsed.subcommand();
+            }
+            return parsed.commandSpec().subcommands().isEmpty()
+                    || parsed.commandSpec().userObject() instanceof ArbiterCommand;
+        } catch (CommandLine.ParameterException e) {
+            return false;
+        }
+    }
+
+    private static CommandLine hactl() {
+        return new Hactl(new CliEnvironment(
+                        Map.of(),
+                        List.of(),
+                        "nobody@nowhere",
+                        false,
+                        new BufferedReader(Reader.nullReader()),
+                        new PrintWriter(Writer.nullWriter()),
+                        new PrintWriter(Writer.nullWriter())))
+                .commandLine();
+    }
+
+    /** The texts that a source puts together, with a 1, which can be a name, too, for what it puts in between. */
+    private static List<String> stringLiterals(String source) {
+        String code = Arrays.stream(source.split("\n"))
+                .filter(line -> !line.strip().startsWith("*") && !line.strip().startsWith("//"))
+                .reduce("", (all, line) -> all + " " + line.strip());
+        List<String> texts = new ArrayList<>();
+        Matcher literal = LITERAL.matcher(code);
+        StringBuilder text = new StringBuilder();
+        int end = 0;
+        while (literal.find()) {
+            String between = code.substring(end, literal.start()).strip();
+            if (between.equals("+")) {
+                text.append(literal.group(1));
+            } else if (between.startsWith("+") && between.endsWith("+") && between.indexOf(';') < 0) {
+                text.append('1').append(literal.group(1));
+            } else {
+                texts.add(text.toString());
+                text = new StringBuilder(literal.group(1));
+            }
+            end = literal.end();
+        }
+        texts.add(text.toString());
+        return texts;
+    }
+}
