@@ -37,8 +37,10 @@ final class AgentScenario {
     private static final long START_WALL_MILLIS = 1_000_000_000_000L;
     private static final long HEARTBEAT_NANOS = 100_000_000;
     private static final long START_NANOS = 5_000_000_000L;
-    private static final String VERBS = "agent, look, beat, answer, wait, suspended, done, shown, failed, died,"
-            + " position, health, patience, permitted, remembered, marker, renewed, peer-asks, ask-peers, peer-answers, stop";
+    private static final String VERBS =
+            "agent, probe, heartbeat, response, wait, suspend, done, done-with, position, failed, exited,"
+                    + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
+                    + " grace-period, check-lease";
 
     private static final MemberIdentity IDENTITY =
             new MemberIdentity("shop", "db1", "north", ScenarioServer.address("db1"), new HostPort("db1", 7401), true);
@@ -72,17 +74,17 @@ final class AgentScenario {
                 ? start(new AgentTimeouts(250, 50, 500, 30_000, 500, 2_000, 3_000, 10, 0), 0, Long.MIN_VALUE, "", true)
                 : core;
         switch (line.verb()) {
-            case "look" -> probe(line, agent);
-            case "beat" -> {
+            case "probe" -> probe(line, agent);
+            case "heartbeat" -> {
                 line.requireAtMost(0);
                 sendHeartbeat(agent);
             }
-            case "answer" -> deliverResponse(line, agent);
+            case "response" -> deliverResponse(line, agent);
             case "wait" -> {
                 line.requireAtMost(1);
                 advanceTime(agent, line.millis(line.argument(0, "time"), "a time"));
             }
-            case "suspended" -> {
+            case "suspend" -> {
                 // The monotonic clock stands still while the machine does.
                 line.requireAtMost(1);
                 suspendedMillis += line.millis(line.argument(0, "time"), "a time");
@@ -91,7 +93,7 @@ final class AgentScenario {
                 line.requireAtMost(1);
                 agent.onStepFinished(takeStep(line), null, nowNanos);
             }
-            case "shown" -> {
+            case "done-with" -> {
                 Step step = takeStep(line);
                 for (String arg : line.arguments().subList(1, line.arguments().size())) {
                     String[] parts = line.pair(arg);
@@ -102,7 +104,7 @@ final class AgentScenario {
             case "position" -> {
                 line.requireAtMost(0);
                 MemberReport report = agent.report();
-                print("tells that it has received " + report.received() + ", and that commits wait for "
+                print("reports received " + report.received() + ", required acks "
                         + report.requiredAcks());
             }
             case "failed" -> {
@@ -110,12 +112,12 @@ final class AgentScenario {
                 line.requireAtMost(2);
                 agent.onStepFinished(takeStep(line), problem, nowNanos);
             }
-            case "died" -> {
+            case "exited" -> {
                 String evidence = line.argument(0, "evidence").replace('_', ' ');
                 line.requireAtMost(1);
                 agent.onProcessExit(server.instance(), evidence);
             }
-            case "remembered" -> {
+            case "persisted" -> {
                 line.requireAtMost(1);
                 agent.onEpochPersisted(line.number(line.argument(0, "epoch"), "an epoch"));
             }
@@ -128,12 +130,12 @@ final class AgentScenario {
                 line.requireAtMost(1);
                 agent.setLastRenewalBound(nowNanos - line.number(line.argument(0, "age"), "milliseconds") * 1_000_000L);
             }
-            case "peer-asks" -> deliverPeerRequest(line, agent);
-            case "ask-peers" -> {
+            case "peer-request" -> deliverPeerRequest(line, agent);
+            case "request-peer-lease" -> {
                 line.requireAtMost(0);
                 requestPeerLease(agent);
             }
-            case "peer-answers" -> deliverPeerResponse(line, agent);
+            case "peer-response" -> deliverPeerResponse(line, agent);
             case "stop" -> {
                 line.requireAtMost(0);
                 stop(agent);
@@ -143,15 +145,15 @@ final class AgentScenario {
                 line.requireAtMost(0);
                 printHealth(agent);
             }
-            case "patience" -> {
+            case "grace-period" -> {
                 line.requireAtMost(0);
-                print("a server that is slow to close is killed " + agent.graceNanos(nowNanos) / 1_000_000
-                        + " ms from now");
+                print("grace period before the server is killed: " + agent.graceNanos(nowNanos) / 1_000_000
+                        + " ms");
             }
-            case "permitted" -> {
+            case "check-lease" -> {
                 line.requireAtMost(1);
                 long leaseEpoch = line.number(line.argument(0, "epoch"), "an epoch");
-                print("may open writes under epoch " + leaseEpoch + ": "
+                print("may enable writes at epoch " + leaseEpoch + ": "
                         + (agent.hasLease(leaseEpoch, nowNanos) ? "yes" : "no"));
             }
             default -> throw line.error("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
@@ -190,11 +192,11 @@ final class AgentScenario {
                 case "session" -> session = line.number(parts[1], "a session");
                 case "known-epoch" -> knownEpoch = line.number(parts[1], "an epoch");
                 case "slack" -> slack = line.millis(parts[1], "the slack");
-                case "retry" -> retry = line.millis(parts[1], "the time between tries");
-                case "unanswered" -> confirmTimeout = line.millis(parts[1], "the unanswered time");
+                case "retry" -> retry = line.millis(parts[1], "a retry interval");
+                case "confirm-timeout" -> confirmTimeout = line.millis(parts[1], "a timeout");
                 case "eviction" -> eviction = line.millis(parts[1], "the client eviction period");
-                case "held" -> leaseEnd = nowNanos + line.millis(parts[1], "the permission held") * 1_000_000L;
-                case "whole" ->
+                case "inherited-lease" -> leaseEnd = nowNanos + line.millis(parts[1], "a lease") * 1_000_000L;
+                case "complete-instance" ->
                     completeInstance = parts[1].equals(AgentCore.LOST)
                             ? AgentCore.LOST
                             : ScenarioServer.instance(line.number(parts[1], "a process number"));
@@ -202,7 +204,8 @@ final class AgentScenario {
                 default ->
                     throw line.error(
                             "unknown setting '" + parts[0]
-                                    + "' (known: session, known-epoch, slack, retry, unanswered, eviction, held, whole, history-survives)");
+                                    + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
+                                    + " inherited-lease, complete-instance, history-survives)");
             }
         }
         start(
@@ -236,11 +239,11 @@ final class AgentScenario {
         long ageNanos = 0;
         for (String arg : line.arguments()) {
             String[] parts = line.pair(arg);
-            if (parts[0].equals("began")) {
+            if (parts[0].equals("started-ago")) {
                 // So many ms ago: what happened since may not show.
-                startNanos -= line.millis(parts[1], "how long ago the look began") * 1_000_000L;
-            } else if (parts[0].equals("late")) {
-                ageNanos = line.millis(parts[1], "how long before this look the server was asked") * 1_000_000L;
+                startNanos -= line.millis(parts[1], "the time since the probe started") * 1_000_000L;
+            } else if (parts[0].equals("response-age")) {
+                ageNanos = line.millis(parts[1], "the age of the response") * 1_000_000L;
             } else {
                 server.set(line, parts[0], parts[1]);
             }
@@ -254,24 +257,24 @@ final class AgentScenario {
         MemberReport report = heartbeat.report();
         print("heartbeat " + sequence + ": " + report.state().name().toLowerCase(Locale.ROOT)
                 + (report.detail().isEmpty() ? "" : " (" + report.detail() + ")")
-                + (report.writable() ? ", may be taking writes" : "")
+                + (report.writable() ? ", possibly writable" : "")
                 + (report.receiving() ? ", receiving" : "")
-                + (report.writableEpoch() == 0 ? "" : ", open at epoch " + report.writableEpoch())
+                + (report.writableEpoch() == 0 ? "" : ", writable at epoch " + report.writableEpoch())
                 + (report.sealedEpoch() == 0 ? "" : ", sealed at epoch " + report.sealedEpoch())
                 + (report.fencedEpoch() == 0 ? "" : ", fenced at epoch " + report.fencedEpoch())
-                + (report.historyComplete() ? "" : ", history not complete")
+                + (report.historyComplete() ? "" : ", history incomplete")
                 + ", term " + report.acceptedTerm() + " epoch " + report.acceptedEpoch()
                 + (heartbeat.probedAfterSequence() == 0
                         ? ""
-                        : ", looked after the answer to " + heartbeat.probedAfterSequence())
+                        : ", probed after response " + heartbeat.probedAfterSequence())
                 + (report.peerLeaseStatus().peerNames().isEmpty()
                         ? ""
-                        : ", its peers are " + report.peerLeaseStatus().peerNames())
-                + (report.peerLeaseStatus().leaseGranted() ? ", keeps a promise" : "")
+                        : ", peers " + report.peerLeaseStatus().peerNames())
+                + (report.peerLeaseStatus().leaseGranted() ? ", peer lease granted" : "")
                 + (report.peerLeaseStatus().lastRequestMillis() < 0
                         ? ""
-                        : ", asked " + report.peerLeaseStatus().lastRequestMillis() + " ms ago")
-                + (report.rebuilding() ? ", its data isn't whole" : "")
+                        : ", peer lease requested " + report.peerLeaseStatus().lastRequestMillis() + " ms ago")
+                + (report.rebuilding() ? ", rebuilding" : "")
                 + (report.problems().isEmpty()
                         ? ""
                         : ", problems: "
@@ -300,16 +303,16 @@ final class AgentScenario {
                 case "source" -> source = ScenarioServer.address(parts[1]);
                 case "up-to" -> targetPosition = parts[1];
                 case "lease" -> lease = line.millis(parts[1], "the lease");
-                case "acknowledgers" -> requiredAcks = line.number(parts[1], "a number of acknowledgers");
-                case "acknowledges" -> sendsAcks = line.yesOrNo(parts[1], parts[0]);
+                case "required-acks" -> requiredAcks = line.number(parts[1], "a count");
+                case "sends-acks" -> sendsAcks = line.yesOrNo(parts[1], parts[0]);
                 case "position" -> position = parts[1];
                 case "peers" -> peers = parts[1].split(",");
-                case "hold" -> peerLease = line.yesOrNo(parts[1], parts[0]);
+                case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
                 case "to" -> toSequence = line.number(parts[1], "a heartbeat");
                 case "session" -> toSession = line.number(parts[1], "a session");
                 default ->
                     throw line.error("unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                            + " acknowledgers, acknowledges, position, peers, hold, to, session)");
+                            + " required-acks, sends-acks, position, peers, peer-lease, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -326,7 +329,7 @@ final class AgentScenario {
                 sendsAcks,
                 position,
                 peerList(peers, peerLease),
-                "the leader says so");
+                "the leader's goal");
         agent.onResponse(new HeartbeatResponse(toSession, toSequence, goal), nowNanos);
     }
 
@@ -334,12 +337,12 @@ final class AgentScenario {
         Step.Fence fence = agent.fenceBeforeStop(nowNanos);
         long leaseEnd = agent.leaseEndNanos();
         if (fence != null) {
-            print("before it stops: " + describe(fence));
+            print("before shutdown: " + describe(fence));
         } else {
-            print("stops, and leaves the server as it is"
+            print("shuts down without fencing"
                     + (leaseEnd == Long.MIN_VALUE
                             ? ""
-                            : " by a permission of " + (leaseEnd - nowNanos) / 1_000_000 + " ms more"));
+                            : ", lease remaining " + (leaseEnd - nowNanos) / 1_000_000 + " ms"));
         }
     }
 
@@ -359,25 +362,25 @@ final class AgentScenario {
         for (String arg : line.arguments().subList(2, line.arguments().size())) {
             String[] parts = line.pair(arg);
             switch (parts[0]) {
-                case "open" -> writable = line.yesOrNo(parts[1], parts[0]);
+                case "writable" -> writable = line.yesOrNo(parts[1], parts[0]);
                 case "lease" -> lease = line.millis(parts[1], "the lease");
-                default -> throw line.error("unknown setting '" + parts[0] + "' (known: open, lease)");
+                default -> throw line.error("unknown setting '" + parts[0] + "' (known: writable, lease)");
             }
         }
         PeerLeaseResponse response = agent.onPeerRequest(
                 new PeerLeaseRequest("shop", member, 9, 1, requestEpoch, writable, lease), host -> true, nowNanos);
-        print("answers " + member + ": " + (response.granted() ? "go on" : "no, " + response.reason()));
+        print("peer lease for " + member + ": " + (response.granted() ? "granted" : "rejected, " + response.reason()));
     }
 
     private void requestPeerLease(AgentCore agent) {
         PeerLeaseRequest request = agent.peerRequest(nowNanos);
         if (request == null) {
-            print("asks nobody");
+            print("no peer lease request");
             return;
         }
         round = request.round();
-        print("asks its peers, round " + round + ", for " + request.leaseMillis() + " ms at epoch " + request.epoch()
-                + (request.writable() ? "" : ", in order to open"));
+        print("peer lease request, round " + round + ", for " + request.leaseMillis() + " ms at epoch " + request.epoch()
+                + (request.writable() ? "" : ", to enable writes"));
     }
 
     private void deliverPeerResponse(ScenarioLine line, AgentCore agent) {
@@ -390,8 +393,8 @@ final class AgentScenario {
             switch (parts[0]) {
                 case "epoch" -> knownEpoch = line.number(parts[1], "an epoch");
                 case "round" -> responseRound = line.number(parts[1], "a round");
-                case "refuses" -> rejection = parts[1].replace('_', ' ');
-                default -> throw line.error("unknown setting '" + parts[0] + "' (known: epoch, round, refuses)");
+                case "rejects" -> rejection = parts[1].replace('_', ' ');
+                default -> throw line.error("unknown setting '" + parts[0] + "' (known: epoch, round, rejects)");
             }
         }
         agent.onPeerResponse(
@@ -418,10 +421,10 @@ final class AgentScenario {
         }
         Goal goal = agent.goal();
         String leaseText = goal != null && agent.hasLease(goal.epoch(), nowNanos)
-                ? "has the permission to write at epoch " + goal.epoch()
+                ? "lease valid at epoch " + goal.epoch()
                 : "";
         if (!leaseText.equals(printedLease)) {
-            print(leaseText.isEmpty() ? "has no permission to write any more" : leaseText);
+            print(leaseText.isEmpty() ? "no valid lease" : leaseText);
             printedLease = leaseText;
         }
     }
@@ -434,7 +437,7 @@ final class AgentScenario {
                 return step;
             }
         }
-        throw line.error("no '" + kind + "' is under way (under way: "
+        throw line.error("no '" + kind + "' is in progress (in progress: "
                 + inProgress.stream().map(s -> ScenarioFile.kind(s.getClass())).toList() + ")");
     }
 
@@ -448,11 +451,11 @@ final class AgentScenario {
                     + (promote.request().targetPosition().isEmpty()
                             ? ""
                             : " up to " + promote.request().targetPosition())
-                    + ", commits wait for " + promote.request().requiredAcks();
+                    + ", required acks " + promote.request().requiredAcks();
         }
         if (step instanceof Step.Follow follow) {
             return text + " " + follow.request().source().host()
-                    + (follow.request().sendsAcks() ? " and acknowledge" : "");
+                    + (follow.request().sendsAcks() ? ", sends acks" : "");
         }
         if (step instanceof Step.Rebuild rebuild) {
             return text + " from " + rebuild.donor().host();

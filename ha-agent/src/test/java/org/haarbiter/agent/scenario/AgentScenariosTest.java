@@ -34,7 +34,7 @@ class AgentScenariosTest {
         String all = ScenarioFile.readAll();
         List<String> missing = new ArrayList<>();
         for (TargetRole role : TargetRole.values()) {
-            String token = "\nanswer " + role.name().toLowerCase(Locale.ROOT);
+            String token = "\nresponse " + role.name().toLowerCase(Locale.ROOT);
             if (!all.contains(token)) {
                 missing.add(token.strip());
             }
@@ -59,15 +59,15 @@ class AgentScenariosTest {
             strings = {
                 "jump 5",
                 "wait soon",
-                "look state=well",
-                "look colour=red",
-                "look writable",
-                "answer king",
-                "answer primary crown=1",
+                "probe state=bogus",
+                "probe colour=red",
+                "probe writable",
+                "response king",
+                "response primary crown=1",
                 "done",
                 "done fence",
                 "failed fence",
-                "died",
+                "exited",
                 "agent colour=red",
             })
     void reportsInvalidLine(String line) {

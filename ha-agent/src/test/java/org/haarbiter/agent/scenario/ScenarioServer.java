@@ -16,8 +16,10 @@ import org.jspecify.annotations.Nullable;
 
 /** What the engine sees of the scripted server. A setting stays until another line changes it. */
 final class ScenarioServer {
-    private static final String SETTINGS = "state, detail, instance, writable, source, receiving, applying, received,"
-            + " applied, attached, required, elected, lag, lost, drops, began, late, answers, whole, reached, readers";
+    private static final String SETTINGS =
+            "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"
+                    + " receiving, applying, received, applied, rebuilding, sync-replicas, sends-acks, elected-term, lag,"
+                    + " max-loss, drops-unapplied, required-acks, started-ago, response-age";
 
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
@@ -57,11 +59,11 @@ final class ScenarioServer {
                 detail = "";
             }
             case "detail" -> detail = value.replace('_', ' ');
-            case "answers" -> responds = line.yesOrNo(value, setting);
-            case "whole" -> fullResponse = line.yesOrNo(value, setting);
-            case "reached" -> reachable = line.yesOrNo(value, setting);
+            case "responds" -> responds = line.yesOrNo(value, setting);
+            case "full-response" -> fullResponse = line.yesOrNo(value, setting);
+            case "connected" -> reachable = line.yesOrNo(value, setting);
             case "instance" -> process = line.number(value, "a process number");
-            case "readers" -> rejectsReads = !line.yesOrNo(value, setting);
+            case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
             case "writable" -> writable = line.yesOrNo(value, setting);
             case "source" -> {
                 source = value.equals("none") ? null : address(value);
@@ -72,15 +74,15 @@ final class ScenarioServer {
             case "received" -> received = value;
             case "applied" -> applied = value;
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
-            case "attached" -> syncReplicas = line.number(value, "a number of acknowledgers");
-            case "acknowledging" -> sendsAcks = line.yesOrNo(value, setting);
-            case "elected" ->
+            case "sync-replicas" -> syncReplicas = line.number(value, "a count");
+            case "sends-acks" -> sendsAcks = line.yesOrNo(value, setting);
+            case "elected-term" ->
                 node = new ClusterNode(
                         "n1", line.number(value, "a term; 0 for another node"), "c", new TreeMap<>(), List.of());
             case "lag" -> lagMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
-            case "lost" -> lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
-            case "drops" -> dropsUnappliedOnRestart = line.yesOrNo(value, setting);
-            case "required" -> requiredAcks = line.number(value, "a number of acknowledgers");
+            case "max-loss" -> lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
+            case "drops-unapplied" -> dropsUnappliedOnRestart = line.yesOrNo(value, setting);
+            case "required-acks" -> requiredAcks = line.number(value, "a count");
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
         }
     }

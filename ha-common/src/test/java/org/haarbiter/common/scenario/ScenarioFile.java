@@ -23,9 +23,9 @@ public final class ScenarioFile {
         try (Stream<Path> found = Files.list(DIRECTORY)) {
             files = found.sorted().toList();
         }
-        assertThat(files).as("transcripts in %s", DIRECTORY).isNotEmpty();
+        assertThat(files).as("scenario files in %s", DIRECTORY).isNotEmpty();
         assertThat(files)
-                .allMatch(file -> file.toString().endsWith(".txt"), "a transcript (.txt), or it would not be run");
+                .allMatch(file -> file.toString().endsWith(".txt"), "a scenario file (.txt); other files are not run");
         return files;
     }
 
@@ -51,7 +51,7 @@ public final class ScenarioFile {
             return;
         }
         assertThat(recorded)
-                .as("%s (-Dscenarios.rewrite=true writes it anew)", file)
+                .as("%s (-Dscenarios.rewrite=true regenerates it)", file)
                 .isEqualTo(actual);
     }
 
@@ -63,7 +63,7 @@ public final class ScenarioFile {
      */
     public String run(String file, String text, Consumer<ScenarioLine> script) {
         if (!text.startsWith("# ")) {
-            throw new IllegalArgumentException(file + ":1: must begin with a comment that says what it shows (# ...)");
+            throw new IllegalArgumentException(file + ":1: must begin with a comment that describes the scenario (# ...)");
         }
         int lineNumber = 0;
         for (String line : text.lines().toList()) {

@@ -44,9 +44,9 @@ public record ScenarioLine(String file, int number, List<String> tokens) {
             }
         } catch (NumberFormatException e) {
             throw new IllegalArgumentException(
-                    errorMessage("'" + text + "' isn't " + label + " (a whole number, 0 or more)"), e);
+                    errorMessage("'" + text + "' isn't " + label + " (an integer, 0 or more)"), e);
         }
-        throw error("'" + text + "' isn't " + label + " (a whole number, 0 or more)");
+        throw error("'" + text + "' isn't " + label + " (an integer, 0 or more)");
     }
 
     public boolean yesOrNo(String text, String label) {
@@ -65,7 +65,7 @@ public record ScenarioLine(String file, int number, List<String> tokens) {
                 return value;
             }
         }
-        throw error(label + " is '" + text + "' (must be one of " + constants + ", in small letters)");
+        throw error(label + " is '" + text + "' (must be one of " + constants + ", in lower case)");
     }
 
     /** A word of this line that must be SETTING=VALUE: its setting, then its value. */

@@ -37,8 +37,8 @@ class CompromisedAgentTest extends TenGroupFixture {
     /** Of an agent that has just been started and doesn't reach its server. */
     private static Heartbeat newAgentHeartbeat(int number) {
         ScenarioAgent agent = new ScenarioAgent("g0", "c");
-        agent.set(LINE, "agent", Integer.toString(FLOOD_SIZE + number));
-        agent.set(LINE, "reached", "no");
+        agent.set(LINE, "session", Integer.toString(FLOOD_SIZE + number));
+        agent.set(LINE, "connected", "no");
         agent.set(LINE, "detail", number + "x".repeat(1_900));
         return agent.heartbeat();
     }
@@ -121,7 +121,7 @@ class CompromisedAgentTest extends TenGroupFixture {
     @Test
     void nodeAddressChangesAreRateLimited() {
         ScenarioAgent attacker = new ScenarioAgent("g0", "c/n0");
-        attacker.set(LINE, "elected", "1");
+        attacker.set(LINE, "elected-term", "1");
         int entries = 0;
         for (int i = 0; i < FLOOD_SIZE; i++) {
             nowMillis += STEP_MILLIS;

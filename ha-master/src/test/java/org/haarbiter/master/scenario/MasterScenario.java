@@ -77,8 +77,11 @@ final class MasterScenario {
     private static final String GROUP = "shop";
     private static final long WALL_CLOCK_START_MILLIS = 1_000_000_000_000L;
     private static final String VERBS =
-            "limits, leader, deposed, cut, steady, hear, send, arrive, obey, wait, frozen, commit, fail, replay, names,"
-                    + " promote, switchover, failover, demote, rebuild, pause, resume, policy, class, expect, forget, ack, drills, drill, fence, unfence, confirm, schedule, unschedule, hook, site, downtime, why, show, outage, restart, reboot, apply, backup, restore, repair, problems, dns";
+            "config, leader, step-down, partition, steady, heartbeat, send, deliver, converge, wait, stall,"
+                    + " commit, fail, replay, dns-verified, promote, switchover, failover, rebuild, remove, demote, pause,"
+                    + " resume, policy, ack, release, take-over, delete, register, schedule, confirm, unschedule, fence,"
+                    + " unfence, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
+                    + " restart-without-log, apply, backup, restore, dns-repair, problems, dns";
 
     private static final MasterInfo MASTER_INFO = new MasterInfo(
             "test",
@@ -135,36 +138,36 @@ final class MasterScenario {
     }
 
     private void execute(ScenarioLine line) {
-        if (masters.isEmpty() && !line.verb().equals("limits")) {
+        if (masters.isEmpty() && !line.verb().equals("config")) {
             for (String name : List.of("m1", "m2", "m3")) {
                 masters.put(name, new Arbiter(timeouts, Masters.SINGLE, nanos()));
             }
         }
         switch (line.verb()) {
-            case "limits" -> setTimeouts(line);
+            case "config" -> setTimeouts(line);
             case "leader" -> electLeader(line);
-            case "deposed" -> deposeLeader(line);
-            case "cut" -> {
+            case "step-down" -> deposeLeader(line);
+            case "partition" -> {
                 line.requireAtMost(2);
                 unreachable
                         .computeIfAbsent(masterName(line), m -> new TreeSet<>())
                         .add(line.argument(1, "member"));
             }
             case "steady" -> adoptSteadyGroup(line);
-            case "hear" -> sendHeartbeat(configureAgent(line));
+            case "heartbeat" -> sendHeartbeat(configureAgent(line));
             case "send" -> {
                 String name = configureAgent(line);
                 inFlight.add(
                         Map.entry(name, Objects.requireNonNull(agents.get(name)).heartbeat()));
             }
-            case "arrive" -> {
+            case "deliver" -> {
                 line.requireAtMost(0);
                 inFlight.forEach(heartbeat -> deliver(heartbeat.getKey(), heartbeat.getValue()));
                 inFlight.clear();
             }
-            case "obey" -> members(line, line.arguments()).forEach(this::applyGoal);
+            case "converge" -> members(line, line.arguments()).forEach(this::applyGoal);
             case "wait" -> advanceTime(line);
-            case "frozen" -> {
+            case "stall" -> {
                 // The machine of this master stood still: heartbeats were lost, nothing was looked at.
                 nowMillis += line.millis(line.argument(0, "time"), "a time");
                 line.requireAtMost(1);
@@ -172,7 +175,7 @@ final class MasterScenario {
             case "commit" -> commit(line);
             case "fail" -> fail(line);
             case "replay" -> replay(line);
-            case "names" ->
+            case "dns-verified" ->
                 requireLeader(line)
                         .onDnsVerified(
                                 GROUP,
@@ -192,8 +195,8 @@ final class MasterScenario {
                     "ack",
                     "release",
                     "take-over",
-                    "forget" -> runCommand(line);
-            case "expect" -> submit(requireLeader(line), registerCommand(line));
+                    "delete" -> runCommand(line);
+            case "register" -> submit(requireLeader(line), registerCommand(line));
             case "schedule" ->
                 submit(
                         requireLeader(line),
@@ -201,12 +204,12 @@ final class MasterScenario {
                                 GROUP,
                                 line.arguments().size() > 1 ? line.argument(1, "member") : null,
                                 0,
-                                wallMillis() + line.number(line.argument(0, "time"), "in how many ms"),
+                                wallMillis() + line.number(line.argument(0, "time"), "a delay in ms"),
                                 "ann",
                                 "work on the rack"));
             case "confirm" -> submit(requireLeader(line), confirmCommand(line));
             case "unschedule" ->
-                submit(requireLeader(line), new AdminCommand.CancelSwitchover(GROUP, "ann", "another night"));
+                submit(requireLeader(line), new AdminCommand.CancelSwitchover(GROUP, "ann", "postponed"));
             case "fence" ->
                 submit(
                         requireLeader(line),
@@ -218,7 +221,7 @@ final class MasterScenario {
             case "drills" -> {
                 line.requireAtMost(1);
                 DrillPolicy drills =
-                        line.oneOf(DrillPolicy.class, line.argument(0, "what is allowed"), "what is allowed");
+                        line.oneOf(DrillPolicy.class, line.argument(0, "drill policy"), "drill policy");
                 submit(
                         requireLeader(line),
                         new AdminCommand.SetPolicy(
@@ -231,7 +234,7 @@ final class MasterScenario {
                                         null,
                                         drills.name().toLowerCase(Locale.ROOT)),
                                 "ann",
-                                "it is to be proved"));
+                                "failover testing"));
             }
             case "drill" -> {
                 line.requireAtMost(1);
@@ -241,7 +244,7 @@ final class MasterScenario {
                                 ? new AdminCommand.DrillKill(GROUP, 0, "ann", "every month")
                                 : new AdminCommand.Drill(GROUP, "ann", "every month"));
             }
-            case "class" -> submit(requireLeader(line), trafficClassCommand(line));
+            case "traffic-class" -> submit(requireLeader(line), trafficClassCommand(line));
             case "hook" -> finishHook(line);
             case "site" -> submit(requireLeader(line), siteCommand(line));
             case "downtime" -> {
@@ -255,11 +258,11 @@ final class MasterScenario {
             case "show" -> printGroup(line);
             case "outage" -> printOutages(line);
             case "restart" -> restart(line).onApplied(state, nanos());
-            case "reboot" -> restart(line);
+            case "restart-without-log" -> restart(line);
             case "apply" -> masters.values().forEach(master -> master.onApplied(state, nanos()));
             case "backup" -> backup = state;
             case "restore" -> restore(line);
-            case "repair" ->
+            case "dns-repair" ->
                 submit(
                         requireLeader(line),
                         new AdminCommand.RaiseEpoch(
@@ -276,7 +279,7 @@ final class MasterScenario {
 
     private void setTimeouts(ScenarioLine line) {
         if (!masters.isEmpty()) {
-            throw line.error("limits must come first");
+            throw line.error("config must be the first input");
         }
         for (String token : line.arguments()) {
             String[] parts = line.pair(token);
@@ -289,10 +292,10 @@ final class MasterScenario {
             FailoverCooldown cooldown = timeouts.cooldown();
             HookTimeouts hooks = timeouts.hooks();
             switch (parts[0]) {
-                case "silence" -> heartbeatTimeout = line.millis(parts[1], "the silence");
-                case "lease" -> lease = line.millis(parts[1], "the lease");
-                case "gather" -> replicaWait = line.millis(parts[1], "the gathering time");
-                case "drain" -> drain = line.millis(parts[1], "the draining time");
+                case "heartbeat-timeout" -> heartbeatTimeout = line.millis(parts[1], "a timeout");
+                case "lease" -> lease = line.millis(parts[1], "a lease");
+                case "replica-wait" -> replicaWait = line.millis(parts[1], "a wait");
+                case "drain-timeout" -> drain = line.millis(parts[1], "a timeout");
                 case "durability" ->
                     policies = DefaultPolicies.of(
                             switch (parts[1]) {
@@ -319,23 +322,25 @@ final class MasterScenario {
                 case "max-lag" ->
                     policies = DefaultPolicies.of(new Policy(
                             Durability.BOUNDED,
-                            line.millis(parts[1], "the limit"),
+                            line.millis(parts[1], "a lag limit"),
                             0,
                             NoSyncReplicaPolicy.WAIT,
                             Policy.DEFAULT_PRIORITY));
-                case "block" -> {
-                    int initialMillis = line.millis(parts[1], "the wait after a failover");
+                case "cooldown" -> {
+                    int initialMillis = line.millis(parts[1], "a cooldown");
                     cooldown = new FailoverCooldown(initialMillis, 8 * initialMillis, 100 * initialMillis);
                 }
-                case "hook" ->
-                    hooks = new HookTimeouts(line.millis(parts[1], "the hook's time"), hooks.failoverMillis(), false);
-                case "hook-wait" ->
-                    hooks = new HookTimeouts(hooks.switchoverMillis(), line.millis(parts[1], "the wait"), false);
-                case "no-acknowledger" -> syncReplicaTimeout = line.millis(parts[1], "the patience");
+                case "switchover-hook-timeout" ->
+                    hooks = new HookTimeouts(line.millis(parts[1], "a timeout"), hooks.failoverMillis(), false);
+                case "failover-hook-timeout" ->
+                    hooks = new HookTimeouts(hooks.switchoverMillis(), line.millis(parts[1], "a timeout"), false);
+                case "sync-replica-timeout" -> syncReplicaTimeout = line.millis(parts[1], "a timeout");
                 default ->
                     throw line.error(
-                            "unknown limit '" + parts[0]
-                                    + "' (known: silence, lease, gather, drain, durability, max-lag, no-acknowledger, block, hook, hook-wait)");
+                            "unknown setting '" + parts[0]
+                                    + "' (known: heartbeat-timeout, lease, replica-wait, drain-timeout, durability,"
+                                    + " max-lag, sync-replica-timeout, cooldown, switchover-hook-timeout,"
+                                    + " failover-hook-timeout)");
             }
             timeouts = new Timeouts(
                     heartbeatTimeout,
@@ -387,7 +392,7 @@ final class MasterScenario {
     private Arbiter requireLeader(ScenarioLine line) {
         Arbiter currentLeader = leader;
         if (currentLeader == null) {
-            throw line.error("nobody leads (say: leader m1 1)");
+            throw line.error("there is no leader (add a line such as: leader m1 1)");
         }
         return currentLeader;
     }
@@ -410,7 +415,7 @@ final class MasterScenario {
                 commit(line);
             }
             all.forEach(this::applyGoal);
-            agent(line, primary).set(line, "attached", Integer.toString(all.size() - 1));
+            agent(line, primary).set(line, "sync-replicas", Integer.toString(all.size() - 1));
             requireLeader(line).onDnsVerified(GROUP, 1, Collections.emptySortedSet(), nanos());
             tick(line, HEARTBEAT_MILLIS, all);
         }
@@ -447,7 +452,7 @@ final class MasterScenario {
             if (arbiter == leader) {
                 accepted = problem == null && arbiter.accepts(heartbeat);
                 if (problem != null) {
-                    print("not believed: " + problem);
+                    print("heartbeat rejected: " + problem);
                 }
             }
         }
@@ -477,9 +482,9 @@ final class MasterScenario {
         int millis = line.millis(line.argument(0, "time"), "a time");
         List<String> reporting = List.of();
         if (line.arguments().size() > 1) {
-            if (!line.arguments().get(1).equals("hearing")) {
+            if (!line.arguments().get(1).equals("reporting")) {
                 throw line.error(
-                        "'" + line.arguments().get(1) + "' isn't expected (wait MS [hearing MEMBER... | all])");
+                        "'" + line.arguments().get(1) + "' isn't expected (wait MS [reporting MEMBER... | all])");
             }
             reporting =
                     members(line, line.arguments().subList(2, line.arguments().size()));
@@ -489,7 +494,7 @@ final class MasterScenario {
 
     private void tick(ScenarioLine line, int millis, List<String> reporting) {
         if (millis % HEARTBEAT_MILLIS != 0) {
-            throw line.error(millis + " ms isn't a whole number of heartbeats of " + HEARTBEAT_MILLIS + " ms");
+            throw line.error(millis + " ms is not a multiple of the heartbeat interval of " + HEARTBEAT_MILLIS + " ms");
         }
         for (int elapsed = 0; elapsed < millis; elapsed += HEARTBEAT_MILLIS) {
             nowMillis += HEARTBEAT_MILLIS;
@@ -512,7 +517,7 @@ final class MasterScenario {
     private ScenarioAgent agent(ScenarioLine line, String name) {
         ScenarioAgent agent = agents.get(name);
         if (agent == null) {
-            throw line.error("nothing was heard of '" + name + "' yet (known: " + agents.keySet() + ")");
+            throw line.error("member '" + name + "' has not reported yet (known: " + agents.keySet() + ")");
         }
         return agent;
     }
@@ -551,7 +556,7 @@ final class MasterScenario {
         }
         masters.values().forEach(master -> master.onApplied(state, nanos()));
         if (state.equals(before)) {
-            print("log: it came too late and changes nothing");
+            print("log: stale entry, no effect");
             return;
         }
         AuditEvent event = state.recentEvents().get(state.recentEvents().size() - 1);
@@ -575,10 +580,10 @@ final class MasterScenario {
         boolean fleet = args.remove("fleet");
         long durationMillis = 0;
         if (line.verb().equals("pause") && args.size() == 2 && args.get(0).equals("for")) {
-            durationMillis = line.number(args.get(1), "for how many ms");
+            durationMillis = line.number(args.get(1), "a duration in ms");
             args.clear();
         }
-        boolean drillReason = args.remove("reason-says-drill");
+        boolean drillReason = args.remove("drill-reason");
         boolean hasReason = !args.remove("without-reason");
         String group = fleet ? "" : GROUP;
         String reason = drillReason ? "drill: only in name" : hasReason ? "work on the rack" : "";
@@ -588,7 +593,7 @@ final class MasterScenario {
         if (args.size() != (needsArgument ? 1 : 0) && !(allowsArgument && args.size() == 1)) {
             throw line.error(
                     "must be promote MEMBER [--accept-data-loss], switchover [MEMBER], failover [MEMBER] [--accept-data-loss], demote MEMBER, rebuild MEMBER, remove MEMBER, policy DURABILITY,"
-                            + " forget, release, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
+                            + " delete, release, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
         }
         AdminCommand command = switch (line.verb()) {
             case "promote" -> new AdminCommand.Promote(group, args.get(0), acceptDataLoss, 0, "ann", reason);
@@ -614,7 +619,7 @@ final class MasterScenario {
                         "ann",
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
-            case "forget" -> new AdminCommand.DeleteGroup(group, "ann", reason);
+            case "delete" -> new AdminCommand.DeleteGroup(group, "ann", reason);
             case "release" -> new AdminCommand.ReleaseGroup(group, "east", 0, "ann", reason);
             case "take-over" -> new AdminCommand.TakeOverGroup(group, false, "ann", reason);
             case "ack" -> new AdminCommand.Ack(group, "ann", reason);
@@ -655,18 +660,18 @@ final class MasterScenario {
                 new GroupRegistration("mysql", "mysql_gtid", members),
                 new PolicyPatch(durability, null, null, null, null, null),
                 "ann",
-                "moving over");
+                "migration");
     }
 
     /** NAME, and pause, resume, or an {@link Evacuation.Action}. */
     private static AdminCommand siteCommand(ScenarioLine line) {
         line.requireAtMost(2);
         SiteSpec site = new SiteSpec(line.argument(0, "site"), 4);
-        String action = line.argument(1, "act");
+        String action = line.argument(1, "action");
         return switch (action) {
             case "pause" -> new AdminCommand.Pause(null, site, 0, "ann", "work on the power");
             case "resume" -> new AdminCommand.Resume(null, site, "ann", "the power is back");
-            default -> evacuationCommand(site, line.oneOf(Evacuation.Action.class, action, "act"));
+            default -> evacuationCommand(site, line.oneOf(Evacuation.Action.class, action, "action"));
         };
     }
 
@@ -697,7 +702,7 @@ final class MasterScenario {
     private void submit(Arbiter currentLeader, AdminCommand command) {
         CommandOutcome outcome = currentLeader.submitCommand(command, nanos(), wallMillis());
         LogEntry entry = outcome.entry();
-        print((entry == null ? "refused: " : "accepted: ") + outcome.message());
+        print((entry == null ? "rejected: " : "accepted: ") + outcome.message());
         if (entry != null) {
             recordProposal(currentLeader, entry);
             print("proposes " + describeEntry(entry));
@@ -859,18 +864,18 @@ final class MasterScenario {
                 + (explanation.message().isEmpty() ? "" : ": " + explanation.message()));
     }
 
-    /** The hook before the newest switch has ended: ended, or veto. */
+    /** The hook before the newest switch has finished: done, or veto. */
     private void finishHook(ScenarioLine line) {
         line.requireAtMost(1);
-        String result = line.argument(0, "end");
-        if (!List.of("ended", "veto").contains(result)) {
-            throw line.error("'" + result + "' (must be ended or veto)");
+        String result = line.argument(0, "result");
+        if (!List.of("done", "veto").contains(result)) {
+            throw line.error("'" + result + "' (must be done or veto)");
         }
         Group group = state.group(GROUP);
         PendingHooks.Switch activeSwitch =
                 group == null ? null : group.pendingHooks().inProgress();
         if (activeSwitch == null) {
-            throw line.error("no switch is under way");
+            throw line.error("no switch is in progress");
         }
         requireLeader(line)
                 .onHookFinished(
@@ -885,7 +890,7 @@ final class MasterScenario {
             return;
         }
         print("group: epoch " + group.epoch() + ", primary " + group.primary() + ", " + describePhase(group.phase())
-                + ", commits wait for " + group.requiredAcks() + ", DNS shows epoch "
+                + ", required acks " + group.requiredAcks() + ", DNS shows epoch "
                 + group.dns().publishedEpoch()
                 + (group.maintenance().pause() == null ? "" : ", paused")
                 + (group.floor().isEmpty() ? "" : ", floor " + group.floor()));
@@ -906,10 +911,10 @@ final class MasterScenario {
             return;
         }
         if (nanos() - lastReport.arrivedNanos() >= timeouts.heartbeatTimeoutMillis() * 1_000_000L) {
-            print("cluster " + report.member() + ": nobody speaks for it; of its nodes "
+            print("cluster " + report.member() + ": no elected node reports; nodes: "
                     + String.join("; ", currentLeader.describeNodes(GROUP, report.member(), nanos())));
         } else {
-            print("cluster " + report.member() + ": clients find it at "
+            print("cluster " + report.member() + ": reachable at "
                     + String.join(", ", node.nodes().keySet())
                     + report.problems().stream().map(p -> "; " + p).collect(Collectors.joining()));
         }
@@ -965,22 +970,22 @@ final class MasterScenario {
     private static String describeGoal(Goal goal) {
         return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
                 + (goal.source() == null ? "" : ", source " + goal.source().host())
-                + (goal.sendsAcks() ? ", acknowledges" : "")
+                + (goal.sendsAcks() ? ", sends acks" : "")
                 + (goal.targetPosition().isEmpty() ? "" : ", up to " + goal.targetPosition())
                 + (goal.leaseMillis() == 0
                         ? ""
-                        : ", lease " + goal.leaseMillis() + " ms, commits wait for " + goal.requiredAcks())
+                        : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())
                 + (goal.peers().peers().isEmpty()
                         ? ""
                         : ", peers " + goal.peers().names()
-                                + (goal.peers().leaseEnabled() ? " may permit it to go on" : " are to be known"))
+                                + (goal.peers().leaseEnabled() ? " (peer lease enabled)" : " (peer lease not enabled yet)"))
                 + " (" + goal.reason() + ")";
     }
 
     private static String describeEntry(LogEntry entry) {
         String suffix = "";
         if (entry instanceof SwitchEntries.CandidateSelected selected) {
-            suffix = ": " + selected.candidate() + " up to " + selected.targetPosition() + ", behind it: "
+            suffix = ": " + selected.candidate() + " up to " + selected.targetPosition() + ", compatible: "
                     + selected.compatible();
         }
         return ScenarioFile.kind(entry.getClass()) + suffix;

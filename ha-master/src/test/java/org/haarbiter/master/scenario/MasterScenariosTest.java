@@ -54,10 +54,10 @@ class MasterScenariosTest {
                 "leader m9 1",
                 "leader m1 -1",
                 "commit",
-                "hear db1 state=well",
-                "hear db1 colour=red",
-                "hear db1 writable",
-                "obey db9",
+                "heartbeat db1 state=bogus",
+                "heartbeat db1 colour=red",
+                "heartbeat db1 writable",
+                "converge db9",
                 "leader m1 1 now",
             })
     void errorIdentifiesInvalidLine(String line) {

@@ -31,10 +31,13 @@ import org.jspecify.annotations.Nullable;
 final class ScenarioAgent {
     /** The words a script may set. */
     static final String SETTINGS =
-            "state, detail, restart, agent, site, address, writable, source, receiving, applying, probed, heard, lag, received, applied,"
-                    + " accepted, sealed, fenced, open, attached, connections, required, waiting, complete, electable, priority, engine, listens, remembered, stored, foreign, promised,"
-                    + " asked, rebuilding, surplus, elected, nodes, obstacle, unsupported, full, warning, info, unreached, refused, purged, reached, lost, empty,"
-                    + " unconfirmed, prior, slack, rolled-back, readers, version, uncopied, maxmemory, overfull";
+            "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty,"
+                    + " accepts-reads, site, version, uncloned, maxmemory, over-maxmemory, engine, address, writable, source,"
+                    + " probed, receiving, applying, source-last-seen, lag, received, applied, sealed-epoch, fenced-epoch,"
+                    + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait,"
+                    + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
+                    + " rebuilding, errant, blocker, unsupported, disk-full, warning, info, unreachable, denied, purged,"
+                    + " elected-term, nodes, peer-lease-requested, electable, priority";
 
     private final String group;
     private final String name;
@@ -170,7 +173,7 @@ final class ScenarioAgent {
                 sealedEpoch = 0;
                 fencedEpoch = 0;
             }
-            case "agent" -> {
+            case "session" -> {
                 session = line.number(value, "an agent's session");
                 sequence = 0;
                 acceptedTerm = 0;
@@ -178,11 +181,11 @@ final class ScenarioAgent {
                 answeredSequence = 0;
                 probedAfterSequence = 0;
             }
-            case "reached" -> {
+            case "connected" -> {
                 connected = line.yesOrNo(value, setting);
                 state = connected ? ServerState.RUNNING : ServerState.UNKNOWN;
             }
-            case "lost" -> lostMillis = value.equals("unknown") ? -1 : line.millis(value, "a time");
+            case "max-loss" -> lostMillis = value.equals("unknown") ? -1 : line.millis(value, "a time");
             case "unconfirmed" -> unconfirmedStart = line.yesOrNo(value, setting);
             case "prior" -> prior = new PriorPosition(value, prior.slack(), prior.rolledBack());
             case "slack" ->
@@ -191,14 +194,15 @@ final class ScenarioAgent {
             case "rolled-back" ->
                 prior = new PriorPosition(prior.position(), prior.slack(), line.yesOrNo(value, setting));
             case "empty" -> empty = line.yesOrNo(value, setting);
-            case "readers" -> refusesReaders = !line.yesOrNo(value, setting);
+            case "accepts-reads" -> refusesReaders = !line.yesOrNo(value, setting);
             case "site" -> site = value;
             case "version" -> version = value;
-            case "uncopied" ->
+            case "uncloned" ->
                 config = value.equals("none")
                         ? ConfigSnapshot.UNKNOWN
                         : ConfigSnapshot.UNKNOWN.with(ConfigSnapshot.UNCLONED_TABLES, value);
-            case "maxmemory", "overfull" -> config = config.with(setting, value);
+            case "maxmemory" -> config = config.with(setting, value);
+            case "over-maxmemory" -> config = config.with(ConfigSnapshot.OVER_MAX_MEMORY, value);
             case "engine" ->
                 kind = switch (value) {
                     case "mysql" -> PositionKind.MYSQL_GTID;
@@ -218,43 +222,43 @@ final class ScenarioAgent {
             case "probed" -> probed = line.yesOrNo(value, setting);
             case "receiving" -> receiving = line.yesOrNo(value, setting);
             case "applying" -> applying = line.yesOrNo(value, setting);
-            case "heard" -> sourceLastSeenMillis = line.millis(value, "how long ago the source was heard");
-            case "lag" -> lagMillis = line.millis(value, "how far the server is behind");
+            case "source-last-seen" -> sourceLastSeenMillis = line.millis(value, "the time since the last contact with the source");
+            case "lag" -> lagMillis = line.millis(value, "a lag");
             case "received" -> received = value;
             case "applied" -> applied = value;
-            case "sealed" -> sealedEpoch = line.number(value, "an epoch");
-            case "fenced" -> fencedEpoch = line.number(value, "an epoch");
-            case "accepted" -> acceptedEpoch = line.number(value, "an epoch");
-            case "open" -> writableEpoch = line.number(value, "an epoch");
-            case "attached" -> syncReplicas = line.number(value, "a number of acknowledgers");
+            case "sealed-epoch" -> sealedEpoch = line.number(value, "an epoch");
+            case "fenced-epoch" -> fencedEpoch = line.number(value, "an epoch");
+            case "accepted-epoch" -> acceptedEpoch = line.number(value, "an epoch");
+            case "writable-epoch" -> writableEpoch = line.number(value, "an epoch");
+            case "sync-replicas" -> syncReplicas = line.number(value, "a count");
             case "connections" ->
                 connections =
                         Stream.of(value.split(",", -1)).map(this::connection).toList();
-            case "required" -> requiredAcks = line.number(value, "a number of acknowledgers");
-            case "waiting" -> waitingMillis = line.millis(value, "how long commits have waited");
-            case "complete" -> historyComplete = line.yesOrNo(value, setting);
-            case "listens" -> acceptsPeerRequests = line.yesOrNo(value, setting);
-            case "remembered" -> rememberedEpoch = line.number(value, "an epoch");
-            case "stored" -> stamp = line.yesOrNo(value, setting) ? stamp : EpochStamp.NONE;
-            case "foreign" -> stamp = new EpochStamp(-1, line.number(value, "an epoch"), 1, 1, member());
-            case "promised" -> leaseGranted = line.yesOrNo(value, setting);
+            case "required-acks" -> requiredAcks = line.number(value, "a count");
+            case "commit-wait" -> waitingMillis = line.millis(value, "a commit wait");
+            case "history-complete" -> historyComplete = line.yesOrNo(value, setting);
+            case "peer-listener" -> acceptsPeerRequests = line.yesOrNo(value, setting);
+            case "persisted-epoch" -> rememberedEpoch = line.number(value, "an epoch");
+            case "has-stamp" -> stamp = line.yesOrNo(value, setting) ? stamp : EpochStamp.NONE;
+            case "foreign-epoch" -> stamp = new EpochStamp(-1, line.number(value, "an epoch"), 1, 1, member());
+            case "peer-lease-granted" -> leaseGranted = line.yesOrNo(value, setting);
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
-            case "surplus" -> errantTransactions = value.replace('_', ' ');
-            case "obstacle" -> blockers = problems(Severity.WARNING, value);
+            case "errant" -> errantTransactions = value.replace('_', ' ');
+            case "blocker" -> blockers = problems(Severity.WARNING, value);
             case "unsupported" ->
                 blockers = List.of(Problem.critical(
                         ProblemCode.SERVER_MODE_UNSUPPORTED, value.replace('_', ' '), "Stop this agent."));
-            case "full" ->
+            case "disk-full" ->
                 problems = List.of(Problem.warning(ProblemCode.DISK_FULL, "The disk of " + value + " is full.", ""));
             case "warning" -> problems = problems(Severity.WARNING, value);
             case "info" -> problems = problems(Severity.INFO, value);
-            case "unreached" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));
-            case "refused" ->
+            case "unreachable" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));
+            case "denied" ->
                 setConnectivityFailures(value, ConnectivityFailure.rejected("the account can't log in there"));
             case "purged" -> purged = value;
-            case "elected" -> electedTerm = line.number(value, "a term; 0 for another node");
+            case "elected-term" -> electedTerm = line.number(value, "a term; 0 for another node");
             case "nodes" -> nodes = List.of(value.split(",", -1));
-            case "asked" -> leaseRequestMillis = line.millis(value, "how long ago the primary's agent asked");
+            case "peer-lease-requested" -> leaseRequestMillis = line.millis(value, "the time since the last peer lease request");
             case "electable" -> priority = line.yesOrNo(value, setting) ? 100 : 0;
             case "priority" -> priority = Math.toIntExact(line.number(value, "a priority"));
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");
