@@ -67,11 +67,16 @@
     <dependencies>
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><version>${project.version}</version><type>test-jar</type></dependency>
-      <dependency><groupId>org.haarbiter</groupId><artifactId>dns-adapter</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>org.haarbiter</groupId><artifactId>dns-providers</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>org.haarbiter</groupId><artifactId>dns-providers</artifactId><version>${project.version}</version><type>test-jar</type></dependency>
+      <dependency><groupId>org.haarbiter</groupId><artifactId>dns-server</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-agent</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-master</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>ha-cli</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.haarbiter</groupId><artifactId>member-workload</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>org.haarbiter</groupId><artifactId>testkit</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>org.haarbiter</groupId><artifactId>simulator</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>org.haarbiter</groupId><artifactId>benchmarks</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.netty</groupId><artifactId>netty-bom</artifactId><version>${netty.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>com.fasterxml.jackson</groupId><artifactId>jackson-bom</artifactId><version>${jackson.version}</version><type>pom</type><scope>import</scope></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-bom</artifactId><version>${slf4j.version}</version><type>pom</type><scope>import</scope></dependency>
@@ -195,6 +200,7 @@
       </dependency>
       <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.0</version></dependency>
       <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.6</version></dependency>
+      <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId><version>4.3.0</version></dependency>
       <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><version>1.5.0</version></dependency>
     </dependencies>
   </dependencyManagement>
@@ -203,6 +209,7 @@
     <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId></dependency>
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><scope>test</scope></dependency>
     <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId><scope>test</scope></dependency>
     <!-- Makes the certificates of TestCa, which tests of most modules use. -->
     <dependency><groupId>io.netty</groupId><artifactId>netty-pkitesting</artifactId><scope>test</scope></dependency>
   </dependencies>

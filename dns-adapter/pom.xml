@@ -5,29 +5,11 @@
   <modelVersion>4.0.0</modelVersion>
   <parent><groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>0.1.0</version></parent>
   <artifactId>dns-adapter</artifactId>
-  <name>HA Arbiter: DNS providers</name>
+  <packaging>pom</packaging>
+  <name>HA Arbiter: DNS</name>
 
-  <dependencies>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
-    <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
-    <dependency><groupId>org.pcollections</groupId><artifactId>pcollections</artifactId></dependency>
-    <dependency><groupId>dnsjava</groupId><artifactId>dnsjava</artifactId></dependency>
-    <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId></dependency>
-    <!-- recvmmsg and SO_REUSEPORT for the authoritative server; elsewhere it runs on NIO. -->
-    <dependency><groupId>io.netty</groupId><artifactId>netty-transport-classes-epoll</artifactId></dependency>
-    <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><classifier>linux-x86_64</classifier><scope>runtime</scope></dependency>
-    <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><classifier>linux-aarch_64</classifier><scope>runtime</scope></dependency>
-    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><type>test-jar</type><scope>test</scope></dependency>
-  </dependencies>
-
-  <build>
-    <plugins>
-      <plugin>
-        <!-- Tests on real DNS servers. Without them: -DskipITs, or -DexcludedGroups=servers. -->
-        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
-        <executions><execution><goals><goal>integration-test</goal><goal>verify</goal></goals></execution></executions>
-      </plugin>
-    </plugins>
-  </build>
+  <modules>
+    <module>providers</module>
+    <module>server</module>
+  </modules>
 </project>

@@ -19,7 +19,8 @@
 
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>dns-adapter</artifactId></dependency>
+    <dependency><groupId>org.haarbiter</groupId><artifactId>dns-providers</artifactId></dependency>
+    <dependency><groupId>org.haarbiter</groupId><artifactId>dns-server</artifactId></dependency>
     <dependency>
       <!-- Exclusions here replace the managed ones, so all are listed. -->
       <groupId>com.alipay.sofa</groupId><artifactId>jraft-core</artifactId>
@@ -51,6 +52,7 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><type>test-jar</type><scope>test</scope></dependency>
+    <dependency><groupId>org.haarbiter</groupId><artifactId>dns-providers</artifactId><type>test-jar</type><scope>test</scope></dependency>
   </dependencies>
 
   <build>

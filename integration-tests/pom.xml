@@ -5,104 +5,13 @@
   <modelVersion>4.0.0</modelVersion>
   <parent><groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>0.1.0</version></parent>
   <artifactId>integration-tests</artifactId>
-  <name>HA Arbiter: simulator, scenarios, real servers, benchmarks</name>
-  <properties>
-    <it.forks>1</it.forks>
-    <it.java>${java.home}/bin/java</it.java>
-  </properties>
+  <packaging>pom</packaging>
+  <name>HA Arbiter: integration tests</name>
 
-  <dependencies>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId><type>test-jar</type><scope>test</scope></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>dns-adapter</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-agent</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-master</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-cli</artifactId></dependency>
-    <dependency><groupId>com.mysql</groupId><artifactId>mysql-connector-j</artifactId></dependency>
-    <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId></dependency>
-    <dependency><groupId>org.haarbiter</groupId><artifactId>member-workload</artifactId></dependency>
-    <!-- Clients of Redis Sentinel, as applications use them. -->
-    <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><scope>test</scope></dependency>
-    <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><scope>test</scope></dependency>
-    <!-- A browser for the console. -->
-    <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-chrome-driver</artifactId><version>4.53.0</version><scope>test</scope></dependency>
-    <dependency><groupId>org.seleniumhq.selenium</groupId><artifactId>selenium-support</artifactId><version>4.53.0</version><scope>test</scope></dependency>
-    <!-- Only for its copy of axe-core, the accessibility checker. -->
-    <dependency>
-      <groupId>com.deque.html.axe-core</groupId><artifactId>selenium</artifactId><version>4.10.2</version><scope>test</scope>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-    </dependency>
-    <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><scope>test</scope></dependency>
-  </dependencies>
-
-  <build>
-    <plugins>
-      <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId></plugin>
-      <plugin>
-        <!-- System tests start hundreds of masters and agents. They use CDS archives, as installed ones do. -->
-        <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.5.0</version>
-        <executions>
-          <execution>
-            <phase>pre-integration-test</phase><goals><goal>exec</goal></goals>
-            <configuration>
-              <skip>${skipITs}</skip>
-              <executable>${project.basedir}/../scripts/archive-classes.sh</executable>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
-        <configuration>
-          <!-- *IT starts real servers: scripts/install-servers.sh brings them, -DskipITs=false runs these tests. -->
-          <!-- scripts/test.sh runs two classes at once, where it may: see src/test/apart/bin/java. -->
-          <forkCount>${it.forks}</forkCount>
-          <jvm>${it.java}</jvm>
-          <environmentVariables><TEST_JAVA>${java.home}</TEST_JAVA></environmentVariables>
-        </configuration>
-        <executions>
-          <execution><goals><goal>integration-test</goal><goal>verify</goal></goals></execution>
-        </executions>
-      </plugin>
-    </plugins>
-  </build>
-
-  <profiles>
-    <profile>
-      <!-- Tests of single servers mostly wait: three classes at once, after the others, the longest first (@Order). With -Dit.test there is one run, as plugins do it. -->
-      <id>engines-at-once</id>
-      <activation><property><name>!it.test</name></property></activation>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>default</id>
-                <configuration><excludes><exclude>**/engine/*IT.java</exclude><exclude>**/MemberShardsIT.java</exclude></excludes></configuration>
-              </execution>
-              <execution>
-                <id>engines</id>
-                <goals><goal>integration-test</goal></goals>
-                <configuration>
-                  <forkCount>1</forkCount>
-                  <includes><include>**/engine/*IT.java</include><include>**/MemberShardsIT.java</include></includes>
-                  <properties>
-                    <configurationParameters>
-                      junit.jupiter.execution.parallel.enabled = true
-                      junit.jupiter.execution.parallel.mode.default = same_thread
-                      junit.jupiter.execution.parallel.mode.classes.default = concurrent
-                      junit.jupiter.execution.parallel.config.strategy = fixed
-                      junit.jupiter.execution.parallel.config.fixed.parallelism = 3
-                      junit.jupiter.testclass.order.default = org.junit.jupiter.api.ClassOrderer$OrderAnnotation
-                    </configurationParameters>
-                  </properties>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-  </profiles>
+  <modules>
+    <module>testkit</module>
+    <module>simulator</module>
+    <module>benchmarks</module>
+    <module>system-tests</module>
+  </modules>
 </project>

@@ -120,16 +120,16 @@ case $command in
     "$home/scripts/install-servers.sh" "$engine" bind >&2
     build
     if [ "$command" = idle ]; then
-      run_java org.haarbiter.bench.IdleBench "$@"
+      run_java benchmarks org.haarbiter.bench.IdleBench "$@"
     else
-      run_java org.haarbiter.bench.FailoverBench "$@"
+      run_java benchmarks org.haarbiter.bench.FailoverBench "$@"
     fi
     ;;
   masters)
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
-    run_java org.haarbiter.bench.MastersBench "$@"
+    run_java benchmarks org.haarbiter.bench.MastersBench "$@"
     ;;
   faults)
     engines=(mysql mariadb redis)
@@ -141,37 +141,37 @@ case $command in
     need_build_tools
     "$home/scripts/install-servers.sh" "${engines[@]}" bind faketime >&2
     build
-    run_java org.haarbiter.bench.FaultsBench "$@"
+    run_java benchmarks org.haarbiter.bench.FaultsBench "$@"
     ;;
   load)
     need_build_tools
     "$home/scripts/install-servers.sh" mysql mariadb redis bind >&2
     build
-    run_java org.haarbiter.bench.LoadBench "$@"
+    run_java benchmarks org.haarbiter.bench.LoadBench "$@"
     ;;
   site)
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
-    run_java org.haarbiter.bench.SiteLossBench "$@"
+    run_java benchmarks org.haarbiter.bench.SiteLossBench "$@"
     ;;
   storm)
     need_build_tools
     [[ " $* " != *" --sentinel "* ]] || "$home/scripts/install-servers.sh" redis >&2
     build
-    run_java org.haarbiter.bench.MassFailureBench "$@"
+    run_java benchmarks org.haarbiter.bench.MassFailureBench "$@"
     ;;
   growth)
     need_build_tools
     build
-    run_java org.haarbiter.bench.GrowthBench "$@"
+    run_java benchmarks org.haarbiter.bench.GrowthBench "$@"
     ;;
   fleet)
     need_build_tools
     build
     # It queries the masters' heap sizes.
     export HA_ARBITER_JAVA_OPTIONS="${HA_ARBITER_JAVA_OPTIONS:-} -XX:-DisableAttachMechanism"
-    run_java org.haarbiter.bench.FleetBench "$@"
+    run_java benchmarks org.haarbiter.bench.FleetBench "$@"
     ;;
   dns)
     bench=org.haarbiter.bench.DnsBench
@@ -186,26 +186,26 @@ case $command in
     need_build_tools
     "$home/scripts/install-servers.sh" bind knot powerdns dnsperf >&2
     build
-    run_java "$bench" ${arguments[@]+"${arguments[@]}"}
+    run_java benchmarks "$bench" ${arguments[@]+"${arguments[@]}"}
     ;;
   names)
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
-    run_java org.haarbiter.bench.DnsPropagationBench "$@"
+    run_java benchmarks org.haarbiter.bench.DnsPropagationBench "$@"
     ;;
   member)
     need_build_tools
     "$home/scripts/install-servers.sh" mysql bind >&2
     build
-    run_java org.haarbiter.bench.MemberBench "$@"
+    run_java benchmarks org.haarbiter.bench.MemberBench "$@"
     ;;
   simulate)
     need_build_tools
     build
     # shellcheck disable=SC2034
     java_flags="-Xmx1g -Xmn64m -XX:+UseParallelGC -XX:+UseTransparentHugePages"
-    run_java org.haarbiter.sim.SimulatorMain "$@"
+    run_java simulator org.haarbiter.sim.SimulatorMain "$@"
     ;;
   fuzz)
     inputs=1500000
@@ -220,7 +220,7 @@ case $command in
     done
     need_build_tools
     cd "$home"
-    mvn -B -q -pl ha-common,dns-adapter,ha-agent,ha-master -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false \
+    mvn -B -q -pl ha-common,dns-adapter/server,ha-agent,ha-master -am -Dspotless.check.skip -Dsurefire.failIfNoSpecifiedTests=false \
       -Dtest='*FuzzTest' -Dfuzz.inputs="$inputs" ${seed:+"$seed"} test 2>&1 |
       grep --line-buffered -E '^fuzz |ERROR|reader '
     ;;

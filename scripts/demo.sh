@@ -60,4 +60,4 @@ need_build_tools
 say "bringing the real servers"
 "$home/scripts/install-servers.sh" "$engine" "${servers[@]}"
 build
-run_java "org.haarbiter.demo.$program" ${arguments[@]+"${arguments[@]}"}
+run_java benchmarks "org.haarbiter.demo.$program" ${arguments[@]+"${arguments[@]}"}

@@ -352,7 +352,7 @@ install_systemd() {
 }
 
 install_clients() {
-  local source=$home/integration-tests/src/test/clients target=$servers_dir/clients
+  local source=$home/integration-tests/system-tests/src/test/clients target=$servers_dir/clients
   /usr/bin/python3 -c 'import redis.sentinel' 2>/dev/null || apt_install python3-redis
   /usr/bin/python3 -c 'import pymysql' 2>/dev/null || apt_install python3-pymysql
   on_path node >/dev/null || apt_install nodejs

@@ -30,7 +30,7 @@ need_build_tools() {
 }
 
 # forget_libraries: Maven copies each build's libraries but leaves other versions in place, which Java would also load.
-forget_libraries() { rm -rf "$home"/*/target/lib; }
+forget_libraries() { rm -rf "$home"/{*,*/*}/target/lib; }
 
 # build: all modules without their tests; quick when nothing changed.
 build() {
@@ -53,12 +53,12 @@ build() {
   touch "$stamp"
 }
 
-# run_java MAIN-CLASS ARGUMENTS...: a program of integration-tests, with the flags in $java_flags or small ones: it shares the
-# CPUs with the servers that it measures.
+# run_java MODULE MAIN-CLASS ARGUMENTS...: runs a program of a submodule of integration-tests. The JVM flags are $java_flags, or by default
+# those of a small JVM, because it shares the CPUs with the servers that it measures.
 run_java() {
-  local main=$1
-  shift
-  local jar
-  jar=$(ls "$home"/integration-tests/target/integration-tests-*.jar | head -n 1)
-  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" ${java_flags:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1} -cp "$jar:$home/integration-tests/target/lib/*" "$main" "$@")
+  local module=$1 main=$2
+  shift 2
+  local target=$home/integration-tests/$module/target jar
+  jar=$(ls "$target/$module"-*.jar | head -n 1)
+  (cd "$home" && exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" ${java_flags:--Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1} -cp "$jar:$target/lib/*" "$main" "$@")
 }

@@ -52,18 +52,18 @@ if [ "$tier" = full ]; then
   scripts/install-servers.sh
   options=(-Ppackages,thorough)
   # Maven would not recompile classes that are up to date, so Error Prone would not see them.
-  rm -rf ./*/target/classes ./*/target/test-classes
+  rm -rf ./{*,*/*}/target/{classes,test-classes}
 else
   scripts/install-servers.sh mysql mariadb redis elasticsearch bind knot prometheus
   options=('-Dit.groups=gate & !full-only')
 fi
 if [ "$(nproc)" -ge 4 ] && [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
   # Tests on real servers mostly wait: two classes at once, each in a network of its own. On two cores they delay each other so much that healthy servers look dead.
-  options+=(-Dit.forks=2 "-Dit.java=$home/integration-tests/src/test/apart/bin/java")
+  options+=(-Dit.forks=2 "-Dit.java=$home/integration-tests/system-tests/src/test/apart/bin/java")
 fi
 
 # Reports of an earlier run must not count. The stamp goes with the libraries, or demo.sh would trust a build that stopped halfway.
-rm -rf ./*/target/surefire-reports ./*/target/failsafe-reports target/.built
+rm -rf ./{*,*/*}/target/{surefire,failsafe}-reports target/.built
 forget_libraries
 mkdir -p target
 log=target/test.log
@@ -78,9 +78,11 @@ if ! mvn -B -ntp --fail-at-end -Dstyle.color=never -DskipITs=false -Dmaven.test.
   errors+=("The build failed, so some tests may not have run: see $log.")
 fi
 # The scanner is missing only if the build failed.
-if [ -d integration-tests/target/lib ]; then
+if [ -d integration-tests/testkit/target/lib ]; then
   say "searching the test reports for passwords"
-  run_java org.haarbiter.testkit.cluster.SecretLeakScanner "$home"/*/target/*-reports || errors+=("The search for passwords in the test reports failed: see above.")
+  shopt -s nullglob
+  run_java testkit org.haarbiter.testkit.cluster.SecretLeakScanner "$home"/{*,*/*}/target/*-reports ||
+    errors+=("The search for passwords in the test reports failed: see above.")
 fi
 say "the $tier tier took $((SECONDS / 60)) min $((SECONDS % 60)) s"
-exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/src/main/java/org/haarbiter/report/TestReport.java "$home" "$tier" "$log" "${errors[@]}"
+exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/testkit/src/main/java/org/haarbiter/report/TestReport.java "$home" "$tier" "$log" "${errors[@]}"

@@ -1,0 +1,632 @@
+package org.haarbiter.system.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.net.Socket;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.mysql.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.ReplicationTls;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("servers")
+@Order(2)
+class MariadbEngineIT extends SqlContract {
+    private static final int NOBODY_UID = 65_534;
+
+    @Override
+    ReplicatedGroup<SqlServer> startGroup(Path directory, List<HostPort> addresses) throws IOException, SQLException {
+        return ReplicatedGroup.mariadb(directory, addresses);
+    }
+
+    /** The agent runs as the server's user: whoever has the right FILE reads the agent's key by SQL, unless the server is told where files are. */
+    @Test
+    void reportsAgentKeyReadableBySql() throws Exception {
+        TlsSettings agentTls = new TestCa(workDir, "agents").issue("agent", "EC", "ip:127.0.0.1");
+        List<List<String>> settings = List.of(List.of(), List.of("secure_file_priv=/usr/share"));
+        for (int i = 0; i < settings.size(); i++) {
+            ServerSpec spec = ServerSpec.of("file-" + i, new HostPort(addressPrefix() + (i + 1), 24_316), 1, workDir)
+                    .withSettings(settings.get(i));
+            ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(List.of(spec), this::newServer);
+            resources.add(group);
+            SqlServer server = group.servers().get(0);
+            EngineNode<SqlServer> node = newNode(
+                    server,
+                    engine(settings(
+                            server,
+                            TestAccount.AGENT.password(),
+                            server.startCommand(),
+                            ReplicationTls.NONE,
+                            agentTls)));
+            nodes.add(node);
+            node.await("its settings were looked at", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
+            boolean keyReadable = true;
+            try {
+                server.executeAsRoot(
+                        "CREATE TABLE app.stolen (line TEXT)",
+                        "LOAD DATA INFILE '" + agentTls.key() + "' INTO TABLE app.stolen");
+            } catch (SQLException e) {
+                keyReadable = false;
+                assertThat(e.getMessage()).contains("secure-file-priv");
+            }
+            assertThat(keyReadable).isEqualTo(i == 0);
+            assertThat(hasProblem(node.probe(), ProblemCode.SECURE_FILE_PRIV_UNSET))
+                    .isEqualTo(keyReadable);
+        }
+    }
+
+    /** Like systemd, it keeps the listening sockets and starts the server when a connection waits. It prints each server's pid. */
+    private static final String ACTIVATOR = """
+            import os, select, socket, sys
+            path, host, port, program, configuration = sys.argv[1:]
+            listeners = [socket.create_server(path, family=socket.AF_UNIX), socket.create_server((host, int(port)))]
+            print('listening', flush=True)
+            while select.select(listeners, [], []):
+                pid = os.fork()
+                if pid == 0:
+                    for listener in listeners:
+                        listener.set_inheritable(True)
+                    os.environ.update(LISTEN_FDS='2', LISTEN_PID=str(os.getpid()))
+                    os.execv(program, [program, '--defaults-file=' + configuration])
+                print(pid, flush=True)
+                os.waitpid(pid, 0)
+            """;
+
+    @Test
+    void socketActivatedServerIsMonitoredAndKilledButNeverStarted() throws Exception {
+        ReplicatedGroup<SqlServer> group = startGroup(workDir, List.of(new HostPort(addressPrefix() + 1, 24_316)));
+        resources.add(group);
+        SqlServer server = group.servers().get(0);
+        server.kill9();
+        server.awaitExit(EngineNode.TIMEOUT);
+        Files.delete(server.socket());
+        Process activator = new ProcessBuilder(
+                        "python3",
+                        "-c",
+                        ACTIVATOR,
+                        server.socket().toString(),
+                        server.address().host(),
+                        Integer.toString(server.address().port()),
+                        ServerBinaries.mariadb().path().toString(),
+                        server.dataDir().resolveSibling("server.cnf").toString())
+                .redirectError(ProcessBuilder.Redirect.INHERIT)
+                .start();
+        resources.add(() -> {
+            List<ProcessHandle> children = activator.children().toList();
+            activator.destroyForcibly().waitFor();
+            children.forEach(ProcessHandle::destroyForcibly);
+        });
+        assertThat(activator.inputReader().readLine()).isEqualTo("listening");
+        EngineNode<SqlServer> node = newNode(server, TestAccount.AGENT.password());
+        nodes.add(node);
+        assertThat(node.probe().detail()).contains("another process listens");
+
+        for (String exitMode : List.of("crash", "kill", "shutdown")) {
+            assertThat(activator.children())
+                    .as("servers that the agent has started")
+                    .isEmpty();
+            // A client starts the server. After a crash, that needs the agent to have spared the shared TCP listener.
+            new Socket(server.address().host(), server.address().port()).close();
+            long pid = Long.parseLong(activator.inputReader().readLine());
+            ProcessHandle process = ProcessHandle.of(pid).orElseThrow();
+            Observation running = node.await("running", obs -> {
+                assertThat(obs.state()).isNotEqualTo(ServerState.HUNG);
+                return obs.state() == ServerState.RUNNING;
+            });
+            assertThat(running.instance()).contains("/" + pid + "/");
+            // The agent opens its last session to read the configuration. One that is still queued at the exit would
+            // start the server.
+            node.await(
+                    "the configuration",
+                    obs -> !obs.eligibility().config().settings().isEmpty());
+            switch (exitMode) {
+                case "crash" -> process.destroyForcibly();
+                case "kill" -> node.engine.kill();
+                default -> process.destroy();
+            }
+            node.awaitState(ServerState.DEAD);
+            assertThat(node.exits.poll(10, TimeUnit.SECONDS))
+                    .returns(running.instance(), EngineNode.ExitEvent::instance);
+            process.onExit().get(30, TimeUnit.SECONDS);
+            assertThat(node.probe().state()).isEqualTo(ServerState.DEAD);
+        }
+        assertThat(activator.isAlive()).isTrue();
+        assertThat(activator.children())
+                .as("servers that the agent has started")
+                .isEmpty();
+    }
+
+    @Override
+    Severity fenceBypassSeverity() {
+        return Severity.WARNING;
+    }
+
+    @Override
+    List<String> makeSchemaReadOnly(SqlServer replica) throws SQLException {
+        return List.of();
+    }
+
+    @Override
+    String unclonedTables() {
+        return "";
+    }
+
+    @Override
+    SqlServer newServer(ServerSpec spec) {
+        return new MariadbServer(spec);
+    }
+
+    @Override
+    Engine engine(MysqlSettings settings) {
+        return new MariadbEngine(settings);
+    }
+
+    @Override
+    List<Misconfiguration> misconfigurations() {
+        return List.of(
+                new Misconfiguration(
+                        List.of("STOP SLAVE", "SET GLOBAL replicate_wild_ignore_table='audit.%'", "START SLAVE"),
+                        ProblemCode.REPLICATION_FILTER,
+                        "replicate_wild_ignore_table=audit.%",
+                        List.of("STOP SLAVE", "SET GLOBAL replicate_wild_ignore_table=''", "START SLAVE")),
+                new Misconfiguration(
+                        List.of("STOP SLAVE", "SET GLOBAL replicate_do_db='app'", "START SLAVE"),
+                        ProblemCode.REPLICATION_FILTER,
+                        "replicate_do_db=app",
+                        List.of("STOP SLAVE", "SET GLOBAL replicate_do_db=''", "START SLAVE")),
+                new Misconfiguration(
+                        List.of("STOP SLAVE", "CHANGE MASTER TO IGNORE_DOMAIN_IDS=(7)", "START SLAVE"),
+                        ProblemCode.REPLICATION_FILTER,
+                        "Ignore_Domain_Ids=7",
+                        List.of("STOP SLAVE", "CHANGE MASTER TO IGNORE_DOMAIN_IDS=()", "START SLAVE")),
+                new Misconfiguration(
+                        List.of("SET GLOBAL binlog_format=MIXED"),
+                        ProblemCode.BINLOG_FORMAT_NOT_ROW,
+                        "binlog_format is MIXED",
+                        List.of("SET GLOBAL binlog_format=ROW")),
+                new Misconfiguration(
+                        List.of("SET GLOBAL slave_exec_mode=IDEMPOTENT"),
+                        ProblemCode.REPLICATION_SKIPS_ERRORS,
+                        "slave_exec_mode is IDEMPOTENT",
+                        List.of("SET GLOBAL slave_exec_mode=STRICT")));
+    }
+
+    @Override
+    List<String> setDelaySql(int seconds) {
+        return List.of("STOP SLAVE", "CHANGE MASTER TO MASTER_DELAY=" + seconds, "START SLAVE");
+    }
+
+    @Override
+    String plugin() {
+        return "BLACKHOLE=ha_blackhole.so";
+    }
+
+    @Override
+    String startApplierSql() {
+        return "START SLAVE";
+    }
+
+    @Override
+    void executeWithoutBinlog(SqlServer replica, String statement) throws SQLException {
+        replica.executeAsRoot("SET SESSION sql_log_bin=0", statement);
+    }
+
+    @Override
+    String semiSyncSetting() {
+        return "rpl_semi_sync_master_enabled";
+    }
+
+    @Test
+    void promotionReenablesEventSchedulerDisabledByFence() throws Exception {
+        startNodes(1);
+        EngineNode<SqlServer> node = nodes.get(0);
+        node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        node.server.executeAsRoot("SET GLOBAL event_scheduler=ON");
+        node.await("the first checks", obs -> !obs.eligibility().config().equals(ConfigSnapshot.UNKNOWN));
+
+        node.engine.drain(EngineNode.TIMEOUT);
+        assertThat(query(node, "SELECT @@global.event_scheduler")).isEqualTo("OFF");
+        node.engine.promote(new PromoteRequest(2, "", 0), () -> true, EngineNode.TIMEOUT);
+
+        node.await(
+                "the scheduler",
+                obs -> query(node, "SELECT @@global.event_scheduler").equals("ON"));
+    }
+
+    @Test
+    void localStatementsDoNotStopReplicationButLocalWritesDo() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("FLUSH PRIVILEGES", "ANALYZE TABLE app.writes");
+        source.write(2);
+        replica.await("the second row", obs -> rows(replica).contains(2L));
+        source.write(3);
+        replica.await("the third row", obs -> rows(replica).contains(3L));
+        replica.await("strict again", obs -> isGtidStrict(replica));
+
+        replica.server.executeAsRoot("INSERT INTO app.writes VALUES (77)");
+        source.write(4);
+        awaitBlocker(replica, ProblemCode.APPLIER_ERROR, "error 1950");
+        assertThat(rows(replica)).contains(77L).doesNotContain(4L);
+    }
+
+    /** A race in the server, after a replica has hung up in the middle of its greeting. */
+    @Test
+    void stuckDumpThreadBlocksReplicaOnlyBriefly() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        // As on a crowded host: a thread that is woken has to wait for its turn.
+        String pid = Long.toString(primary.server.pid());
+        assumeTrue(succeeds("taskset", "-apc", "0", pid), "needs CPU 0");
+        assertThat(succeeds("chrt", "-abp", "0", pid)).isTrue();
+        String stuckThreadsQuery = "SELECT COUNT(*) FROM information_schema.PROCESSLIST"
+                + " WHERE STATE='Waiting to finalize termination' AND TIME_MS > 1500";
+        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
+        while (primary.server.queryAsRoot(stuckThreadsQuery).equals("0")) {
+            assumeTrue(
+                    System.nanoTime() < deadline,
+                    "needs a race in the server, which did not occur within " + EngineNode.TIMEOUT.toSeconds() + " s");
+            replica.server.executeAsRoot(
+                    "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE", "STOP SLAVE", "START SLAVE");
+        }
+        replica.server.executeAsRoot("STOP SLAVE");
+        CompletableFuture<Void> write =
+                CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
+        primary.await("a commit that waits", obs -> obs.waitingMillis() > 0);
+        primary.await(
+                "the sender's end", obs -> query(primary, stuckThreadsQuery).equals("0"));
+        primary.await("nobody attached", obs -> obs.syncReplicas() == 0);
+        assertThat(write).as("the agent has acknowledged nothing").isNotDone();
+
+        replica.server.executeAsRoot("START SLAVE");
+        primary.await("the commit", obs -> write.isDone());
+        write.get();
+        awaitRow(replica, 1);
+    }
+
+    @Test
+    void restartedReplicaKeepsReceivedTransactions() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        try (Connection lockHolder = replica.server.connectAsRoot();
+                Statement statement = lockHolder.createStatement()) {
+            statement.execute("LOCK TABLES app.writes READ");
+            source.write(2);
+            source.write(3);
+            replica.await(
+                    "all received", obs -> obs.received().equals(source.probe().received()));
+            source.server.kill9();
+            replica.server.kill9();
+            replica.server.awaitExit(EngineNode.TIMEOUT);
+        }
+        replica.server.start();
+        replica.await("the restarted server", obs -> obs.state() == ServerState.RUNNING);
+        replica.engine.seal(EngineNode.TIMEOUT);
+        Observation sealed = replica.await("all rows", obs -> rows(replica).size() == 3);
+        assertThat(sealed.eligibility().lostMillis()).isZero();
+        replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
+        replica.write(4);
+        assertThat(rows(replica)).containsExactlyInAnyOrder(1L, 2L, 3L, 4L);
+
+        source.server.awaitExit(EngineNode.TIMEOUT);
+        source.server.start();
+        source.await("the old source", obs -> obs.state() == ServerState.RUNNING);
+        source.engine.follow(new FollowRequest(replica.server.address(), true), EngineNode.TIMEOUT);
+        source.await("what was written since", obs -> rows(source).contains(4L));
+        assertThat(source.probe().eligibility().lostMillis()).isEqualTo(-1);
+    }
+
+    /** {@code mariadb-dump --dump-slave} stops it for hours. The agent may be started again while the server applies what is left. */
+    @Test
+    void replicaWithStoppedApplierKeepsReceivedTransactions() throws Exception {
+        startReplicatingPair();
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        source.server.executeAsRoot("CREATE TABLE app.log (line LONGTEXT)");
+        replica.await("the table", obs -> obs.applied().equals(source.probe().received()));
+        replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
+        // More than the agent reads from the beginning.
+        for (int i = 0; i < 6; i++) {
+            source.server.executeAsRoot("INSERT INTO app.log VALUES (REPEAT('x', 14000000))");
+        }
+        source.write(2);
+        String sourcePosition = source.probe().received();
+        replica.await("all received", obs -> obs.received().equals(sourcePosition));
+        EngineNode<SqlServer> newAgent;
+        try (Connection lockHolder = replica.server.connectAsRoot();
+                Statement statement = lockHolder.createStatement()) {
+            statement.execute("LOCK TABLES app.writes READ");
+            source.server.kill9();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            replica.await("all kept", obs -> obs.received().equals(sourcePosition));
+            replica.close();
+            newAgent = newNode(replica.server, TestAccount.AGENT.password());
+            nodes.set(1, newAgent);
+            newAgent.awaitState(ServerState.RUNNING);
+            newAgent.engine.seal(EngineNode.TIMEOUT);
+            newAgent.await("all kept by the next agent", obs -> obs.received().equals(sourcePosition));
+        }
+        newAgent.engine.promote(new PromoteRequest(2, sourcePosition, 0), () -> true, EngineNode.TIMEOUT);
+        assertThat(rows(newAgent)).containsExactlyInAnyOrder(1L, 2L);
+    }
+
+    /** The second server follows the first, and has its first row. */
+    private void startReplicatingPair() throws Exception {
+        startNodes(2);
+        EngineNode<SqlServer> source = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
+        source.write(1);
+        replica.await("the first row", obs -> rows(replica).contains(1L));
+    }
+
+    private static boolean isGtidStrict(EngineNode<SqlServer> replica) {
+        try {
+            return replica.server
+                    .queryAsRoot("SELECT @@global.gtid_strict_mode")
+                    .equals("1");
+        } catch (SQLException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    @Override
+    String changeSourceSql(SqlServer source, String channel) {
+        return "CHANGE MASTER '" + channel + "' TO MASTER_HOST='"
+                + source.address().host() + "', MASTER_PORT="
+                + source.address().port() + ", MASTER_USER='" + TestAccount.REPLICATION.user() + "', MASTER_PASSWORD='"
+                + TestAccount.REPLICATION.password() + "', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=60";
+    }
+
+    @Override
+    String defaultChannelValue(SqlServer server, String column) throws SQLException {
+        try (Connection root = server.connectAsRoot();
+                Statement statement = root.createStatement();
+                ResultSet status = statement.executeQuery("SHOW SLAVE STATUS")) {
+            return status.next() ? status.getString(column) : "";
+        }
+    }
+
+    @Override
+    String retryIntervalColumn() {
+        return "Connect_Retry";
+    }
+
+    @Override
+    String startChannelSql(String channel) {
+        return "START SLAVE '" + channel + "'";
+    }
+
+    @Override
+    void separateGtidDomains(SqlServer source, SqlServer member) throws SQLException {
+        source.executeAsRoot("SET GLOBAL gtid_domain_id=9");
+        member.executeAsRoot("SET GLOBAL gtid_ignore_duplicates=ON");
+    }
+
+    @Override
+    String addressPrefix() {
+        return "127.0.214.";
+    }
+
+    @Override
+    String unreachablePosition() {
+        return "0-77-5";
+    }
+
+    @Override
+    boolean rebuildDropsDataFirst() {
+        return false;
+    }
+
+    @Override
+    void slowDownRebuild(EngineNode<SqlServer> recipient, EngineNode<SqlServer> donor) {}
+
+    /** As a kill leaves it that comes while the server drops its relay logs, which following another source makes it do. */
+    @Test
+    void replicaWithMissingRelayLogsReplicatesAgain() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        SqlServer server = replica.server;
+        Observation before = replica.probe();
+        server.kill9();
+        server.awaitExit(EngineNode.TIMEOUT);
+        try (DirectoryStream<Path> logs = Files.newDirectoryStream(server.dataDir(), "relay.0*")) {
+            for (Path log : logs) {
+                Files.delete(log);
+            }
+        }
+        server.start();
+        replica.await("another instance", obs -> !obs.instance().equals(before.instance()));
+        replica.awaitState(ServerState.RUNNING);
+        assertThatThrownBy(() -> server.executeAsRoot("START SLAVE"))
+                .isInstanceOf(SQLException.class)
+                .hasMessageContaining("Could not initialize master info");
+
+        replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+
+        replica.await("receiving", Observation::receiving);
+        primary.await("acknowledgers", obs -> obs.syncReplicas() == 1);
+        primary.server.executeAsRoot("INSERT INTO app.writes VALUES (777)");
+        awaitRow(replica, 777);
+    }
+
+    @Test
+    void failedRestartMarksRebuildIncompleteAndRetrySucceeds() throws Exception {
+        startDivergedGroup();
+        EngineNode<SqlServer> donor = nodes.get(1);
+        SqlServer server = nodes.get(0).server;
+        nodes.get(0).close();
+        try (EngineNode<SqlServer> misconfigured =
+                newNode(server, engine(settings(server, TestAccount.AGENT.password(), "true")))) {
+            misconfigured.awaitState(ServerState.RUNNING);
+            // The limit is the only end of the wait for the server, and the copy must fit into it, on any machine.
+            String failure = "";
+            for (Duration timeout = Duration.ofSeconds(12);
+                    timeout.compareTo(REBUILD_TIMEOUT) < 0 && !failure.contains("does not respond after");
+                    timeout = timeout.multipliedBy(2)) {
+                Duration attemptTimeout = timeout;
+                failure = assertThrows(
+                                EngineException.class,
+                                () -> misconfigured.engine.rebuild(
+                                        donor.server.address(), (stage, done, total) -> {}, attemptTimeout))
+                        .toString();
+            }
+            assertThat(failure).contains("does not respond after starting");
+            assertThat(misconfigured.probe().state()).isEqualTo(ServerState.DEAD);
+            assertThat(misconfigured.probe().rebuilding()).isTrue();
+        }
+        rebuildAgain(server, donor);
+    }
+
+    @Test
+    void rootAgentRebuildsAsServerUser() throws Exception {
+        RootPrivileges.assumeRoot("have two users");
+        startDivergedGroup();
+        EngineNode<SqlServer> oldPrimary = nodes.get(0);
+        Path data = oldPrimary.server.dataDir();
+        try (Stream<Path> files = Files.walk(data)) {
+            for (Path file : files.toList()) {
+                Files.setAttribute(file, "unix:uid", NOBODY_UID);
+            }
+        }
+        for (Path parent = data.getParent();
+                parent != null && parent.startsWith(workDir);
+                parent = parent.getParent()) {
+            Files.setPosixFilePermissions(parent, PosixFilePermissions.fromString("rwxr-xr-x"));
+        }
+        oldPrimary.engine.rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+        oldPrimary.awaitState(ServerState.RUNNING);
+        assertThat(rows(oldPrimary)).isEqualTo(rows(nodes.get(1))).doesNotContain(101L);
+        assertThat(Files.getAttribute(data.resolve("ibdata1"), "unix:uid")).isEqualTo(NOBODY_UID);
+    }
+
+    @Test
+    void rebuildDeletesDataFirstIfDiskIsTooSmall() throws Exception {
+        startDivergedGroup();
+        EngineNode<SqlServer> oldPrimary = nodes.get(0);
+        EngineNode<SqlServer> donor = nodes.get(1);
+        // The donor seems to be larger than any disk.
+        Path sparseFile = donor.server.dataDir().resolve("undo-pretended");
+        try (RandomAccessFile file = new RandomAccessFile(sparseFile.toFile(), "rw")) {
+            file.setLength(1L << 43);
+        }
+        assertThatThrownBy(() -> oldPrimary.engine.rebuild(
+                        donor.server.address(), (stage, done, total) -> donor.server.kill9(), REBUILD_TIMEOUT))
+                .isInstanceOf(EngineException.class)
+                .hasMessageContaining("is incomplete: request another rebuild");
+        Observation after = oldPrimary.awaitState(ServerState.DEAD);
+        assertThat(after.rebuilding()).isTrue();
+        assertThat(oldPrimary.server.dataDir().resolve("ibdata1")).doesNotExist();
+        donor.server.awaitExit(EngineNode.TIMEOUT);
+        Files.delete(sparseFile);
+        donor.server.start();
+        donor.server.awaitReady(EngineNode.TIMEOUT);
+        donor.awaitState(ServerState.RUNNING);
+        oldPrimary.close();
+        rebuildAgain(oldPrimary.server, donor);
+    }
+
+    /** With an agent that was started again beside a server that doesn't run. */
+    private void rebuildAgain(SqlServer server, EngineNode<SqlServer> donor) throws Exception {
+        EngineNode<SqlServer> newAgent = newNode(server, TestAccount.AGENT.password());
+        nodes.set(0, newAgent);
+        assertThat(newAgent.probe().rebuilding()).isTrue();
+        newAgent.engine.rebuild(donor.server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
+        Observation rebuilt = newAgent.awaitState(ServerState.RUNNING);
+        assertThat(rebuilt.rebuilding()).isFalse();
+        assertThat(rebuilt.writable()).isFalse();
+        assertThat(rows(newAgent)).isEqualTo(rows(donor)).doesNotContain(101L);
+        try (Stream<Path> files = Files.list(server.dataDir())) {
+            assertThat(files.map(file -> String.valueOf(file.getFileName())))
+                    .noneMatch(name -> name.startsWith(".ha-arbiter-") && !name.endsWith("canary"));
+        }
+    }
+
+    /** The end of a copy by mariadb-backup, or a copy that hangs there: nothing that was received can be applied. */
+    @Test
+    void backupDoesNotBlockPromotion() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        primary.write(1);
+        awaitRow(replica, 1);
+        try (Connection backup = replica.server.connectAsRoot();
+                Statement statement = backup.createStatement()) {
+            for (String stage : List.of("START", "FLUSH", "BLOCK_DDL", "BLOCK_COMMIT")) {
+                statement.execute("BACKUP STAGE " + stage);
+            }
+            primary.write(2);
+            primary.server.kill9();
+            long start = System.nanoTime();
+            replica.engine.seal(EngineNode.TIMEOUT);
+            printDuration("seal beside a backup", start, System.nanoTime());
+            Observation sealed = replica.probe();
+            assertThat(sealed.applied()).isNotEqualTo(sealed.received());
+            long promotionStart = System.nanoTime();
+            replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
+            printDuration("promotion past a backup", promotionStart, System.nanoTime());
+            long writeStart = System.nanoTime();
+            replica.write(3);
+            printDuration("writing past a backup", writeStart, System.nanoTime());
+        }
+        assertThat(rows(replica)).contains(1L, 2L, 3L);
+    }
+
+    @Override
+    boolean detectsUnsavedSettings() {
+        return true;
+    }
+
+    @Override
+    String allowRootWritesSql() {
+        return "DO 0";
+    }
+
+    @Override
+    String setDefaultRoleSql(String role, String account) {
+        return "SET DEFAULT ROLE " + role + " FOR " + account;
+    }
+}

@@ -1,0 +1,299 @@
+package org.haarbiter.system.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.mysql.MysqlEngine;
+import org.haarbiter.agent.engine.mysql.MysqlSettings;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("servers")
+@Order(1)
+class MysqlEngineIT extends SqlContract {
+
+    @Override
+    ReplicatedGroup<SqlServer> startGroup(Path directory, List<HostPort> addresses) throws IOException, SQLException {
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.mysql(directory, addresses);
+        for (SqlServer server : group.servers()) {
+            // Without it the agent can't end an applier that waits for the rest of a transaction.
+            server.executeAsRoot(
+                    "SET SESSION sql_log_bin=0",
+                    "SET GLOBAL super_read_only=0",
+                    "GRANT SYSTEM_USER ON *.* TO '" + TestAccount.AGENT.user() + "'@'%'",
+                    "SET GLOBAL super_read_only=1");
+        }
+        return group;
+    }
+
+    /** A stopped server acknowledges whatever waits, but for what conf/mysql-stop.conf does first. */
+    @Test
+    void stoppingPrimaryAcknowledgesNoUnreplicatedWrite() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        nodes.get(1).engine.seal(EngineNode.TIMEOUT);
+        primary.await("no acknowledger", obs -> obs.syncReplicas() == 0);
+        String unit = Files.readString(Path.of("../../conf/mysql-stop.conf"));
+        Matcher statement = Pattern.compile("(?m)^ExecStop=.* -e \"(.*)\"$").matcher(unit);
+        assertThat(statement.find()).isTrue();
+        try (ConcurrentWriters<SqlServer> writers = new ConcurrentWriters<>(primary, 4, 1)) {
+            primary.await("commits wait", obs -> obs.waitingMillis() > 0);
+            primary.server.executeAsRoot(statement.group(1));
+            primary.server.terminate();
+            primary.server.awaitExit(EngineNode.TIMEOUT);
+            assertThat(writers.acknowledged).isEmpty();
+        }
+    }
+
+    @Test
+    void sealAndRepointingDoNotWaitForConnectionAttempt() throws Exception {
+        RootPrivileges.assumeRoot("reset the server's connections");
+        startNodes(1);
+        EngineNode<SqlServer> replica = nodes.get(0);
+        replica.server.executeAsRoot("SET GLOBAL replica_net_timeout=3600");
+        try (ServerSocket hungSource = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+                ServerSocket nextSource = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            nextSource.setSoTimeout((int) EngineNode.TIMEOUT.toMillis());
+            hungSource.setSoTimeout((int) EngineNode.TIMEOUT.toMillis());
+            replica.server.executeAsRoot(
+                    "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_USER='repl', SOURCE_PORT="
+                            + hungSource.getLocalPort(),
+                    "START REPLICA");
+            try (Socket attempt = hungSource.accept()) {
+                replica.await("the source", obs -> obs.source() != null);
+                HostPort next = new HostPort("127.0.0.1", nextSource.getLocalPort());
+                replica.engine.follow(new FollowRequest(next, true), EngineNode.TIMEOUT);
+                assertThatThrownBy(attempt.getInputStream()::read).hasMessageContaining("reset");
+            }
+            try (Socket attempt = nextSource.accept()) {
+                replica.await(
+                        "the next source",
+                        obs -> String.valueOf(obs.source()).endsWith(":" + nextSource.getLocalPort()));
+                replica.engine.seal(EngineNode.TIMEOUT);
+                assertThatThrownBy(attempt.getInputStream()::read).hasMessageContaining("reset");
+            }
+        }
+    }
+
+    @Override
+    Severity fenceBypassSeverity() {
+        return Severity.INFO;
+    }
+
+    @Override
+    List<String> makeSchemaReadOnly(SqlServer replica) throws SQLException {
+        replica.executeAsRoot(
+                "SET GLOBAL super_read_only=0",
+                "CREATE SCHEMA old",
+                "ALTER SCHEMA old READ ONLY=1",
+                "SET GLOBAL super_read_only=1");
+        return List.of("Run: SET sql_log_bin=0; SET GLOBAL super_read_only=0;"
+                + " ALTER SCHEMA old READ ONLY=0; SET GLOBAL super_read_only=1");
+    }
+
+    @Override
+    String unclonedTables() {
+        return "app.old";
+    }
+
+    @Override
+    SqlServer newServer(ServerSpec spec) {
+        return new MysqlServer(spec);
+    }
+
+    @Override
+    Engine engine(MysqlSettings settings) {
+        return new MysqlEngine(settings);
+    }
+
+    /** As a server is set up that was meant to be a replica for ever. What mends it is run as it is told. */
+    @Test
+    void replicaIsPromotableOnceSemiSyncSourcePluginIsLoaded() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> primary = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot(
+                "SET GLOBAL super_read_only=0",
+                "UNINSTALL PLUGIN rpl_semi_sync_source",
+                "SET GLOBAL super_read_only=1");
+        applyRemedy(
+                replica.server, awaitBlocker(replica, ProblemCode.SEMI_SYNC_PLUGIN_MISSING, "rpl_semi_sync_source"));
+        replica.await("no obstacle", obs -> obs.eligibility().blockers().isEmpty());
+        primary.server.kill9();
+        replica.engine.seal(EngineNode.TIMEOUT);
+        replica.engine.promote(new PromoteRequest(2, replica.probe().received(), 1), () -> true, EngineNode.TIMEOUT);
+        assertThat(replica.probe().requiredAcks()).isEqualTo(1);
+    }
+
+    /** A server that is told what to do about it has no problem any more. */
+    @Test
+    void reportsManualChangesOnReplica() throws Exception {
+        startLosslessGroup(2);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        replica.server.executeAsRoot("SET GLOBAL event_scheduler=OFF");
+        nodes.get(0).server.executeAsRoot("CREATE EVENT app.tick ON SCHEDULE EVERY 1 HOUR DO DELETE FROM app.writes");
+        replica.server.executeAsRoot("SET GLOBAL offline_mode=1", "ALTER INSTANCE DISABLE INNODB REDO_LOG");
+        replica.await("readers are refused", obs -> obs.eligibility().rejectsReads());
+        applyRemedy(replica.server, awaitProblem(replica, ProblemCode.EVENTS_NOT_RUNNING, "event_scheduler is OFF"));
+        applyRemedy(replica.server, awaitProblem(replica, ProblemCode.OFFLINE_MODE_ENABLED, "root"));
+        applyRemedy(replica.server, awaitProblem(replica, ProblemCode.UNSAFE_SERVER_SETTING, "redo log"));
+        replica.await(
+                "no problem",
+                obs -> obs.problems().stream()
+                                .allMatch(problem -> problem.message().contains("would stay disabled"))
+                        && !obs.eligibility().rejectsReads());
+    }
+
+    @Override
+    List<Misconfiguration> misconfigurations() {
+        String stop = "STOP REPLICA SQL_THREAD";
+        String start = startApplierSql();
+        return List.of(
+                new Misconfiguration(
+                        List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE=('audit.%')", start),
+                        ProblemCode.REPLICATION_FILTER,
+                        "replicate_wild_ignore_table=audit.%",
+                        List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_WILD_IGNORE_TABLE=()", start)),
+                new Misconfiguration(
+                        List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_DO_DB=(app)", start),
+                        ProblemCode.REPLICATION_FILTER,
+                        "replicate_do_db=app",
+                        List.of(stop, "CHANGE REPLICATION FILTER REPLICATE_DO_DB=()", start)),
+                new Misconfiguration(
+                        List.of(stop, "SET GLOBAL binlog_format=MIXED", start),
+                        ProblemCode.BINLOG_FORMAT_NOT_ROW,
+                        "binlog_format is MIXED",
+                        List.of(stop, "SET GLOBAL binlog_format=ROW", start)),
+                new Misconfiguration(
+                        List.of("SET GLOBAL replica_exec_mode=IDEMPOTENT"),
+                        ProblemCode.REPLICATION_SKIPS_ERRORS,
+                        "replica_exec_mode is IDEMPOTENT",
+                        List.of("SET GLOBAL replica_exec_mode=STRICT")));
+    }
+
+    @Override
+    List<String> setDelaySql(int seconds) {
+        return List.of(
+                "STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY=" + seconds, startApplierSql());
+    }
+
+    @Override
+    String plugin() {
+        return "auth_socket=auth_socket.so";
+    }
+
+    @Override
+    String startApplierSql() {
+        return "START REPLICA SQL_THREAD";
+    }
+
+    @Override
+    void executeWithoutBinlog(SqlServer replica, String statement) throws SQLException {
+        replica.executeAsRoot(
+                "SET GLOBAL super_read_only=0", "SET SESSION sql_log_bin=0", statement, "SET GLOBAL super_read_only=1");
+    }
+
+    @Override
+    String semiSyncSetting() {
+        return "rpl_semi_sync_source_enabled";
+    }
+
+    @Override
+    String changeSourceSql(SqlServer source, String channel) {
+        return "CHANGE REPLICATION SOURCE TO SOURCE_HOST='" + source.address().host() + "', SOURCE_PORT="
+                + source.address().port() + ", SOURCE_USER='" + TestAccount.REPLICATION.user() + "', SOURCE_PASSWORD='"
+                + TestAccount.REPLICATION.password()
+                + "', SOURCE_SSL=0, GET_SOURCE_PUBLIC_KEY=1, SOURCE_AUTO_POSITION=1, SOURCE_CONNECT_RETRY=60 FOR CHANNEL '"
+                + channel + "'";
+    }
+
+    @Override
+    String defaultChannelValue(SqlServer server, String column) throws SQLException {
+        return server.queryAsRoot("SELECT " + column
+                + " FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME=''");
+    }
+
+    @Override
+    String retryIntervalColumn() {
+        return "CONNECTION_RETRY_INTERVAL";
+    }
+
+    @Override
+    String startChannelSql(String channel) {
+        return "START REPLICA FOR CHANNEL '" + channel + "'";
+    }
+
+    @Override
+    void separateGtidDomains(SqlServer source, SqlServer member) {}
+
+    @Override
+    String addressPrefix() {
+        return "127.0.213.";
+    }
+
+    @Override
+    String unreachablePosition() {
+        return "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5";
+    }
+
+    @Override
+    boolean rebuildDropsDataFirst() {
+        return true;
+    }
+
+    @Override
+    void slowDownRebuild(EngineNode<SqlServer> recipient, EngineNode<SqlServer> donor) throws SQLException {
+        recipient.server.executeAsRoot("SET GLOBAL clone_max_data_bandwidth=12");
+    }
+
+    /** Many have this setting; after a restart such a replica may lack what it had acknowledged. */
+    @Test
+    void detectsRelayLogRecovery() throws Exception {
+        ServerSpec spec = ServerSpec.of("recovers", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
+                .withSettings(List.of("relay_log_recovery=ON"));
+        ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(List.of(spec), this::newServer);
+        resources.add(group);
+        EngineNode<SqlServer> node = newNode(group.servers().get(0), TestAccount.AGENT.password());
+        nodes.add(node);
+        node.await("the setting", Observation::dropsUnappliedOnRestart);
+    }
+
+    @Override
+    boolean detectsUnsavedSettings() {
+        return false;
+    }
+
+    @Override
+    String allowRootWritesSql() {
+        return "SET GLOBAL super_read_only=0";
+    }
+
+    @Override
+    String setDefaultRoleSql(String role, String account) {
+        return "SET DEFAULT ROLE " + role + " TO " + account;
+    }
+}

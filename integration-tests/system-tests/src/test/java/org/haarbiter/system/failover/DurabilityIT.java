@@ -1,0 +1,312 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** What a group promises, and what becomes of it when replicas are gone or somebody meddles, on real servers. */
+@Tag("servers")
+class DurabilityIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int MEMBERS = 3;
+    private static final int WRITES_PER_SECOND = 100;
+
+    @ParameterizedTest
+    @EnumSource(
+            value = TestClusterSpec.Engine.class,
+            names = {"MARIADB", "MYSQL"})
+    void reducedAcksAreLoggedBeforeTheyTakeEffect(TestClusterSpec.Engine engine) throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-durability-");
+        System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
+        TestClusterSpec spec = new TestClusterSpec(
+                engine, MEMBERS, workDir, false, 3, "normal", "lossless", "sync-replica-timeout-millis: 2000\n");
+        try (TestCluster cluster = TestCluster.open(spec)) {
+            cluster.recover(TIMEOUT);
+            verifyUnmanagedSemiSyncReplicaIsReported(cluster, engine);
+            verifyExternalChangesAreReverted(cluster, engine);
+            verifyNoSyncReplicaPolicies(cluster);
+            verifyChangeToBoundedAndBack(cluster);
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    /** The outsider acknowledges while a member is down, so the primary counts as many semi-sync replicas as before. */
+    private static void verifyUnmanagedSemiSyncReplicaIsReported(TestCluster cluster, TestClusterSpec.Engine engine)
+            throws Exception {
+        SqlServer primary = cluster.awaitSteady(TIMEOUT);
+        boolean mysql = engine == TestClusterSpec.Engine.MYSQL;
+        ServerSpec spec = ServerSpec.of(
+                "outsider",
+                new HostPort("127.0.1.99", primary.address().port()),
+                99,
+                cluster.spec().workDir());
+        SqlServer member = cluster.sqlGroup().servers().stream()
+                .filter(server -> server != primary)
+                .findFirst()
+                .orElseThrow();
+        try (SqlServer outsider = mysql ? new MysqlServer(spec) : new MariadbServer(spec)) {
+            outsider.start();
+            outsider.awaitReady(TIMEOUT);
+            String semiSync = "SET GLOBAL " + (mysql ? "rpl_semi_sync_replica_enabled" : "rpl_semi_sync_slave_enabled");
+            outsider.executeAsRoot(semiSync + "=0");
+            outsider.provisionReplicaOf(primary);
+            outsider.replicateManually(primary);
+            awaitDumpThreads(primary, MEMBERS);
+            member.kill9();
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "no longer counts " + member.name(),
+                            TIMEOUT,
+                            g -> g.members().stream().anyMatch(m -> m.role().equals("out-of-sync")));
+            assertThat(eventMessages(cluster, "unmanaged-acks-changed"))
+                    .as("an asynchronous outsider does no harm")
+                    .isEmpty();
+
+            outsider.executeAsRoot("STOP REPLICA", semiSync + "=1", "START REPLICA");
+            String identity = outsider.queryAsRoot(mysql ? "SELECT @@server_uuid" : "SELECT @@server_id");
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "names the outsider",
+                            TIMEOUT,
+                            g -> g.problems().stream()
+                                    .anyMatch(p -> p.code() == ProblemCode.UNMANAGED_SYNC_REPLICAS
+                                            && p.message()
+                                                    .matches(".*by 127\\.0\\.[0-9.:]+ \\(server ID " + identity
+                                                            + "\\)\\.")));
+            CommandOutput rejected =
+                    HactlRunner.capture(cluster, "failover", TestCluster.GROUP, "--yes", "--reason", "a test");
+            assertThat(rejected.err()).contains("No failover is lossless");
+        }
+        member.restart();
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "is ready again",
+                        TIMEOUT,
+                        g -> g.problems().stream().noneMatch(p -> p.code() == ProblemCode.UNMANAGED_SYNC_REPLICAS));
+        cluster.recover(TIMEOUT);
+    }
+
+    private static void awaitDumpThreads(SqlServer primary, int count) {
+        await(count + " replicas are connected", () -> {
+            try {
+                return primary.queryAsRoot(
+                                "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'")
+                        .equals(String.valueOf(count));
+            } catch (java.sql.SQLException e) {
+                throw new AssertionError(e);
+            }
+        });
+    }
+
+    private static void verifyExternalChangesAreReverted(TestCluster cluster, TestClusterSpec.Engine engine)
+            throws Exception {
+        SqlServer primary = cluster.awaitSteady(TIMEOUT);
+        boolean mysql = engine == TestClusterSpec.Engine.MYSQL;
+        String setting = mysql ? "rpl_semi_sync_source_timeout" : "rpl_semi_sync_master_enabled";
+        long before = eventCount(cluster, "required-acks-changed");
+        primary.executeAsRoot("SET GLOBAL " + setting + "=" + (mysql ? "1000" : "0"));
+        await(
+                "the log says that commits waited for fewer, and that they wait again",
+                () -> eventCount(cluster, "required-acks-changed") >= before + 2);
+        assertThat(eventMessages(cluster, "required-acks-changed"))
+                .anyMatch(text -> text.contains("commits wait for 0 acknowledgements (before: 1)"));
+        GroupView group = cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has commits wait again",
+                        TIMEOUT,
+                        g -> g.guarantees().requiredAcks() == 1
+                                && g.problems().stream()
+                                        .anyMatch(p -> p.code() == ProblemCode.SERVER_CHANGED_EXTERNALLY
+                                                && p.toString().contains("set to 0")));
+        assertThat(primary.queryAsRoot("SELECT @@global." + setting))
+                .as(group.problems().toString())
+                .isEqualTo(mysql ? "4294967295" : "1");
+        SqlServer replica = cluster.sqlGroup().servers().stream()
+                .filter(server -> server != primary)
+                .findFirst()
+                .orElseThrow();
+        String flag = mysql ? "rpl_semi_sync_replica_enabled" : "rpl_semi_sync_slave_enabled";
+        replica.executeAsRoot("SET GLOBAL " + flag + "=0");
+        await("the replica acknowledges again", () -> {
+            try {
+                return replica.queryAsRoot("SELECT @@global." + flag).equals("1");
+            } catch (java.sql.SQLException e) {
+                throw new AssertionError(e);
+            }
+        });
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "tells of the replica that somebody meddled with",
+                        TIMEOUT,
+                        g -> g.problems().stream()
+                                .anyMatch(p -> p.code() == ProblemCode.SERVER_CHANGED_EXTERNALLY
+                                        && !p.subject().equals(primary.name())));
+        cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
+    }
+
+    private static void verifyNoSyncReplicaPolicies(TestCluster cluster) throws Exception {
+        SqlServer primary = cluster.awaitSteady(TIMEOUT);
+        List<SqlServer> replicas = cluster.sqlGroup().servers().stream()
+                .filter(server -> server != primary)
+                .toList();
+        WriteWorkload load = WriteWorkload.start(
+                cluster.dnsTarget(),
+                WriteWorkload.Config.of(4, WRITES_PER_SECOND)
+                        .withWarmServers(cluster.addresses())
+                        .withHost(cluster.clientHost()));
+        try (load) {
+            load.awaitAcknowledged(WRITES_PER_SECOND, TIMEOUT);
+            replicas.forEach(SqlServer::kill9);
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "says that writes wait",
+                            TIMEOUT,
+                            g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.WRITES_WAITING_FOR_ACKS));
+            String reason =
+                    HactlRunner.capture(cluster, "why", TestCluster.GROUP).out();
+            assertThat(reason).contains("SYNC_REPLICAS_LOST");
+            CommandOutput result = HactlRunner.capture(
+                    cluster,
+                    "group",
+                    "set",
+                    TestCluster.GROUP,
+                    "--on-no-sync-replica",
+                    "degrade",
+                    "--reason",
+                    "the shop must go on");
+            assertThat(result.exitCode()).as(result.combined()).isZero();
+            assertThat(result.out()).contains("lossless, on-no-sync-replica degrade (before: lossless");
+            await("the log says that the group is degraded", () -> eventCount(cluster, "degraded") == 1);
+            load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, TIMEOUT);
+
+            long epoch = cluster.api()
+                    .await(TestCluster.GROUP, "is there", TIMEOUT, g -> true)
+                    .epoch();
+            primary.kill9();
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "refuses an automatic switch that could lose writes",
+                            TIMEOUT,
+                            g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.FAILOVER_BLOCKED));
+            for (SqlServer replica : replicas) {
+                replica.restart();
+            }
+            for (SqlServer replica : replicas) {
+                replica.awaitReady(TIMEOUT);
+            }
+            GroupView unchanged = cluster.api().await(TestCluster.GROUP, "is there", TIMEOUT, g -> true);
+            assertThat(unchanged.primary()).isEqualTo(primary.name());
+            assertThat(unchanged.epoch()).isEqualTo(epoch);
+            primary.restart();
+            primary.awaitReady(TIMEOUT);
+            cluster.recover(TIMEOUT);
+            load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, TIMEOUT);
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "is lossless again",
+                            TIMEOUT,
+                            g -> g.guarantees().requiredAcks() == 1);
+        }
+        assertThat(load.findLostWrites(cluster.awaitSteady(TIMEOUT)))
+                .as("acknowledged writes lost")
+                .isEmpty();
+    }
+
+    private static void verifyChangeToBoundedAndBack(TestCluster cluster) throws Exception {
+        CommandOutput rejected = HactlRunner.capture(
+                cluster, "group", "set", TestCluster.GROUP, "--durability", "bounded", "--reason", "speed");
+        assertThat(rejected.exitCode()).as(rejected.combined()).isEqualTo(1);
+        assertThat(rejected.err()).contains("durability bounded needs a limit");
+        CommandOutput tooShort = HactlRunner.capture(
+                cluster,
+                "group",
+                "set",
+                TestCluster.GROUP,
+                "--durability",
+                "bounded",
+                "--max-lag-millis",
+                "100",
+                "--reason",
+                "speed");
+        assertThat(tooShort.exitCode()).as(tooShort.combined()).isEqualTo(1);
+        assertThat(tooShort.err()).contains("max-lag-millis must be at least", "got 100;");
+        setDurability(cluster, "bounded", "--max-lag-millis", "5000");
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "waits for nobody",
+                        TIMEOUT,
+                        g -> g.guarantees().durability().equals("bounded to 5000 ms")
+                                && g.guarantees().requiredAcks() == 0);
+        SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
+        oldPrimary.kill9();
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has another primary",
+                        TIMEOUT,
+                        g -> !g.primary().equals(oldPrimary.name()) && g.phase().equals("steady"));
+        oldPrimary.restart();
+        setDurability(cluster, "lossless");
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "is lossless again",
+                        TIMEOUT,
+                        g -> g.guarantees().requiredAcks() == 1);
+    }
+
+    private static void setDurability(TestCluster cluster, String durability, String... extraArgs) throws Exception {
+        List<String> args = new java.util.ArrayList<>(
+                List.of("group", "set", TestCluster.GROUP, "--durability", durability, "--reason", "a test"));
+        args.addAll(List.of(extraArgs));
+        CommandOutput result = HactlRunner.capture(cluster, args.toArray(String[]::new));
+        assertThat(result.exitCode()).as(result.combined()).isZero();
+    }
+
+    private static long eventCount(TestCluster cluster, String kind) {
+        return eventMessages(cluster, kind).size();
+    }
+
+    private static List<String> eventMessages(TestCluster cluster, String kind) {
+        return cluster.api().events().stream()
+                .filter(event -> event.kind().equals(kind))
+                .map(org.haarbiter.common.api.EventView::message)
+                .toList();
+    }
+
+    private static void await(String description, BooleanSupplier condition) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!condition.getAsBoolean()) {
+            assertThat(System.nanoTime()).as(description).isLessThan(deadline);
+            LockSupport.parkNanos(20_000_000);
+        }
+    }
+}

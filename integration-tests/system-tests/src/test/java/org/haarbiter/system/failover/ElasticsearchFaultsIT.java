@@ -1,0 +1,381 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.ElasticsearchCluster;
+import org.haarbiter.testkit.ElasticsearchNode;
+import org.haarbiter.testkit.HistoryChecker;
+import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.WriteHistory;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * What befalls two clusters of Elasticsearch in two sites, each node on a host of its own: of single nodes, of all nodes, of disks and
+ * shards, and of a site. One arena for all of it, since a cluster takes its time to start. Needs root for its hosts.
+ */
+@Tag("servers")
+class ElasticsearchFaultsIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final int WRITES = 100;
+
+    /** As free room no disk has it, so every disk counts as full. */
+    private static final String EXCEEDED_WATERMARKS = """
+            {"transient": {"cluster.routing.allocation.disk.threshold_enabled": true,
+              "cluster.routing.allocation.disk.watermark.low": "900000gb",
+              "cluster.routing.allocation.disk.watermark.high": "800000gb",
+              "cluster.routing.allocation.disk.watermark.flood_stage": "700000gb",
+              "cluster.info.update.interval": "10s"}}
+            """;
+
+    private static final String DEFAULT_WATERMARKS = """
+            {"transient": {"cluster.routing.allocation.disk.threshold_enabled": null,
+              "cluster.routing.allocation.disk.watermark.low": null,
+              "cluster.routing.allocation.disk.watermark.high": null,
+              "cluster.routing.allocation.disk.watermark.flood_stage": null,
+              "cluster.info.update.interval": null}}
+            """;
+
+    /** No node has that name, so nobody takes its shard. */
+    private static final String UNASSIGNABLE_SHARD = """
+            {"settings": {"number_of_shards": 1, "number_of_replicas": 0, "index.routing.allocation.require._name": "nobody"}}
+            """;
+
+    private interface Step {
+        void apply(ElasticsearchCluster cluster) throws IOException;
+    }
+
+    private long firstId = 1;
+
+    @Test
+    void faultsLeaveOneWritableClusterAndLoseNoWrites() throws IOException, SQLException {
+        RootPrivileges.assumeNetworkNamespaces();
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-es-faults-");
+        System.out.println("ELASTICSEARCH: evidence is kept in " + workDir + " if this fails");
+        TestClusterSpec spec = new TestClusterSpec(
+                TestClusterSpec.Engine.ELASTICSEARCH,
+                2,
+                workDir,
+                TestClusterSpec.Layout.SITES,
+                3,
+                "normal",
+                "lossless",
+                "");
+        try (TestCluster cluster = TestCluster.open(spec)) {
+            ElasticsearchCluster first = awaitRecovered(cluster);
+            logProgress("the clusters are there");
+
+            verifyNodeFaultCausesNoFailover(cluster, first, "hung", ElasticsearchNode::freeze, ElasticsearchNode::thaw);
+            awaitRecovered(cluster);
+
+            verifyMissingShardIsReported(cluster, first);
+            verifyFullDiskIsReported(cluster, first);
+            ElasticsearchCluster second = awaitRecovered(cluster);
+            assertThat(second).isNotEqualTo(first);
+
+            verifySitePartition(cluster, second);
+            assertThat(awaitRecovered(cluster)).isEqualTo(first);
+            assertThat(cluster.dataClient().summary(second))
+                    .isEqualTo(cluster.dataClient().summary(first));
+
+            ElasticsearchNode elected = first.electedMaster();
+            assertThat(verifyFailover(cluster, "the elected node hangs", c -> elected.freeze(), c -> elected.thaw()))
+                    .isEqualTo(second);
+            awaitRecovered(cluster);
+
+            assertThat(verifyFailover(
+                            cluster, "all nodes hang", ElasticsearchCluster::freeze, ElasticsearchCluster::thaw))
+                    .isEqualTo(first);
+            verifyNodeFaultCausesNoFailover(cluster, first, "dead", ElasticsearchNode::kill9, node -> {});
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private interface NodeStep {
+        void apply(ElasticsearchNode node) throws IOException;
+    }
+
+    /** Not the elected one. */
+    private void verifyNodeFaultCausesNoFailover(
+            TestCluster testCluster, ElasticsearchCluster cluster, String state, NodeStep injectFault, NodeStep heal)
+            throws IOException {
+        long epoch = currentGroup(testCluster).epoch();
+        ElasticsearchNode elected = cluster.electedMaster();
+        ElasticsearchNode node =
+                cluster.nodes().stream().filter(n -> n != elected).findFirst().orElseThrow();
+        String message = "Node " + node.name() + " is " + state;
+        try (WriteWorkload load =
+                WriteWorkload.start(testCluster.dnsTarget(), behaviour(testCluster, testCluster.clientHost("south")))) {
+            load.awaitAcknowledged(3 * WRITES, TIMEOUT);
+            long faultedAt = System.nanoTime();
+            injectFault.apply(node);
+            await(testCluster, message, group -> hasProblem(group, cluster, message));
+            double reportedMillis = millisSince(faultedAt);
+            await(testCluster, "leaves it out of its names", group -> isDnsServed(group) && !dnsContains(group, node));
+            double dnsRemovalMillis = millisSince(faultedAt);
+            load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);
+            double writesMillis = millisSince(faultedAt);
+            heal.apply(node);
+            if (node.isAlive()) {
+                await(
+                        testCluster,
+                        "has the node back",
+                        g -> !hasProblem(g, cluster, message) && isDnsServed(g) && dnsContains(g, node));
+            }
+            System.out.printf(
+                    Locale.ROOT,
+                    "ELASTICSEARCH: a node is %s: told after %.0f ms, not in the names after %.0f ms, %d writes later after %.0f ms, longest silence %.0f ms%n",
+                    state,
+                    reportedMillis,
+                    dnsRemovalMillis,
+                    3 * WRITES,
+                    writesMillis,
+                    load.history().between(faultedAt, System.nanoTime()).maxGapMillis());
+            assertThat(currentGroup(testCluster).epoch()).as("no switch").isEqualTo(epoch);
+            assertThat(load.findLostWrites(cluster)).as("acknowledged and lost").isEmpty();
+        }
+        logProgress("a node was " + state);
+    }
+
+    private void verifyMissingShardIsReported(TestCluster testCluster, ElasticsearchCluster cluster)
+            throws IOException {
+        long epoch = currentGroup(testCluster).epoch();
+        request(cluster, "PUT", "/stray?wait_for_active_shards=0", UNASSIGNABLE_SHARD);
+        GroupView view = await(testCluster, "tells of the shard", g -> hasProblem(g, cluster, "shard 0 of stray"));
+        System.out.println("ELASTICSEARCH: " + view.problems());
+        assertThat(view.epoch()).as("no switch").isEqualTo(epoch);
+        request(cluster, "DELETE", "/stray", "");
+        await(testCluster, "tells of the shard no more", g -> !hasProblem(g, cluster, "shard"));
+        logProgress("a shard was missing");
+    }
+
+    private void verifyFullDiskIsReported(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
+        long epoch = currentGroup(testCluster).epoch();
+        WriteWorkload load =
+                WriteWorkload.start(testCluster.dnsTarget(), behaviour(testCluster, testCluster.clientHost("south")));
+        try (load) {
+            load.awaitAcknowledged(3 * WRITES, TIMEOUT);
+            request(cluster, "PUT", "/_cluster/settings", EXCEEDED_WATERMARKS);
+            GroupView view = await(
+                    testCluster,
+                    "tells of the disk",
+                    g -> hasProblem(g, cluster, "flood-stage", "the fullest disk is on node"));
+            System.out.println("ELASTICSEARCH: " + view.problems());
+            logProgress("a disk was full");
+            assertThat(view.epoch()).as("no switch by itself").isEqualTo(epoch);
+            CommandOutput promoted = hactl(
+                    testCluster,
+                    "promote",
+                    TestCluster.GROUP,
+                    otherCluster(testCluster, cluster).name(),
+                    "--reason",
+                    "a full disk",
+                    "--yes");
+            assertThat(promoted.exitCode()).as(promoted.combined()).isZero();
+            load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);
+            // Fenced it takes no other setting: not before it follows.
+            await(testCluster, "lets the disks have room", g -> tryApplySettings(cluster, DEFAULT_WATERMARKS));
+            await(testCluster, "tells of the disk no more", g -> !hasProblem(g, cluster, "flood-stage"));
+        }
+        checkHistory(testCluster, "a full disk", cluster, List.of(load));
+    }
+
+    private static CommandOutput hactl(TestCluster cluster, String... arguments) throws IOException {
+        try {
+            return HactlRunner.capture(cluster, arguments);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted", e);
+        }
+    }
+
+    private static ElasticsearchCluster otherCluster(TestCluster testCluster, ElasticsearchCluster cluster) {
+        return testCluster.databases().servers().stream()
+                .filter(c -> c != cluster)
+                .map(ElasticsearchCluster.class::cast)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    /** Clients try each node of both all the time, so that two clusters that take writes are seen. */
+    private ElasticsearchCluster verifyFailover(TestCluster cluster, String description, Step injectFault, Step heal)
+            throws IOException {
+        ElasticsearchCluster oldPrimary = (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
+        WriteWorkload load =
+                WriteWorkload.start(cluster.anyMemberTarget(), behaviour(cluster, cluster.clientHost("south")));
+        try (load) {
+            load.awaitAcknowledged(3 * WRITES, TIMEOUT);
+            long faultedAt = System.nanoTime();
+            injectFault.apply(oldPrimary);
+            WriteHistory.Outage outage = load.awaitOutageEnd(faultedAt, oldPrimary.address(), TIMEOUT);
+            heal.apply(oldPrimary);
+            load.awaitAcknowledged(load.history().ids().size() + 5 * WRITES, TIMEOUT);
+            System.out.printf(
+                    Locale.ROOT,
+                    "ELASTICSEARCH: %s: last write after %.0f ms, the next %.0f ms later, phases %s%n",
+                    description,
+                    outage.lastOldMillis(),
+                    outage.durationMillis(),
+                    cluster.api().phases(TestCluster.GROUP));
+        }
+        return checkHistory(cluster, description, oldPrimary, List.of(load));
+    }
+
+    private void verifySitePartition(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
+        testCluster.transferLeadership("m3", TIMEOUT);
+        String site = testCluster.siteOf(cluster);
+        String otherSite = site.equals("north") ? "south" : "north";
+        List<VirtualNetwork.Node> siteNodes = testCluster.siteHosts(site);
+        List<VirtualNetwork.Node> otherNodes = new ArrayList<>(testCluster.siteHosts(otherSite));
+        otherNodes.addAll(testCluster.siteHosts("west"));
+        WriteWorkload outside =
+                WriteWorkload.start(testCluster.dnsTarget(), behaviour(testCluster, testCluster.clientHost(otherSite)));
+        WriteWorkload inside = WriteWorkload.start(
+                testCluster.anyMemberTarget(), behaviour(testCluster, testCluster.clientHost(site)));
+        try (outside;
+                inside) {
+            outside.awaitAcknowledged(3 * WRITES, TIMEOUT);
+            inside.awaitAcknowledged(3 * WRITES, TIMEOUT);
+            long partitionedAt = System.nanoTime();
+            testCluster.network().partition(siteNodes, otherNodes);
+            WriteHistory.Outage outage = outside.awaitOutageEnd(partitionedAt, cluster.address(), TIMEOUT);
+            outside.awaitAcknowledged(outside.history().ids().size() + 5 * WRITES, TIMEOUT);
+            System.out.printf(
+                    Locale.ROOT,
+                    "ELASTICSEARCH: the site is cut off: %.0f ms without writes outside, the last one inside after %.0f ms, the first outside after %.0f ms%n",
+                    outage.durationMillis(),
+                    lastAckMillis(inside, partitionedAt),
+                    outage.firstNewMillis());
+            testCluster.network().healAll();
+            inside.awaitAcknowledged(inside.history().ids().size() + WRITES, TIMEOUT);
+        }
+        checkHistory(testCluster, "the site is cut off", cluster, List.of(outside, inside));
+    }
+
+    private static double lastAckMillis(WriteWorkload load, long since) {
+        List<WriteHistory.Acknowledgement> acks = load.history().acks();
+        return (acks.get(acks.size() - 1).ackedNanos() - since) / 1e6;
+    }
+
+    private ElasticsearchCluster checkHistory(
+            TestCluster cluster, String description, ElasticsearchCluster oldPrimary, List<WriteWorkload> loads)
+            throws IOException {
+        ElasticsearchCluster newPrimary = (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
+        assertThat(newPrimary).isNotEqualTo(oldPrimary);
+        List<WriteHistory.Acknowledgement> acks =
+                loads.stream().flatMap(load -> load.history().acks().stream()).toList();
+        Set<Long> present = new HashSet<>(cluster.dataClient().storedIds(newPrimary, 0));
+        HistoryChecker.CheckResult verdict = HistoryChecker.check(
+                List.of(oldPrimary.address(), newPrimary.address()), acks, List.of(), List.of(), present, true);
+        assertThat(verdict.lost()).as("%s: acknowledged and lost", description).isEmpty();
+        assertThat(verdict.splitBrainWrites())
+                .as("%s: two writers", description)
+                .isEmpty();
+        assertThat(cluster.api().switches(TestCluster.GROUP).get(0).safety().proof())
+                .contains("lossless");
+        logProgress(description + ": nothing is lost, and two writers there were never");
+        return newPrimary;
+    }
+
+    /** Waits until all is well, and hands back the primary. Nodes that an agent has killed are started, as a service manager does. */
+    private static ElasticsearchCluster awaitRecovered(TestCluster cluster) {
+        await(cluster, "is whole, without any problem", group -> {
+            cluster.databases().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
+            return ArbiterApi.isRecovered(group, 2) && group.problems().isEmpty();
+        });
+        return (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
+    }
+
+    static void restartExitedNodes(DatabaseServer cluster) {
+        for (ElasticsearchNode node : ((ElasticsearchCluster) cluster).nodes()) {
+            try {
+                node.start();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+    }
+
+    private static GroupView currentGroup(TestCluster cluster) {
+        return await(cluster, "is there", group -> true);
+    }
+
+    private static GroupView await(TestCluster cluster, String description, Predicate<GroupView> condition) {
+        return cluster.api().await(TestCluster.GROUP, description, TIMEOUT, condition);
+    }
+
+    private static boolean isDnsServed(GroupView group) {
+        return group.dns().state().equals("served");
+    }
+
+    private static boolean dnsContains(GroupView group, ElasticsearchNode node) {
+        return group.dns().desired().stream()
+                .anyMatch(name -> name.addresses().contains(node.http().host()));
+    }
+
+    private static boolean hasProblem(GroupView group, ElasticsearchCluster cluster, String... fragments) {
+        return group.members().stream()
+                .filter(member -> member.name().equals(cluster.name()))
+                .map(MemberView::problems)
+                .anyMatch(problems -> problems.stream()
+                        .anyMatch(problem -> List.of(fragments).stream().allMatch(problem.message()::contains)));
+    }
+
+    private WriteWorkload.Config behaviour(TestCluster cluster, Host host) {
+        firstId += 1_000_000;
+        return WriteWorkload.Config.of(4, WRITES)
+                .withWarmServers(cluster.addresses())
+                .withFirstId(firstId)
+                .withHost(host)
+                .withClient(cluster.dataClient());
+    }
+
+    private static void request(ElasticsearchCluster cluster, String method, String path, String body)
+            throws IOException {
+        ElasticsearchNode.Response response = cluster.electedMaster().request(method, path, body);
+        assertThat(response.isSuccess()).as("%s %s: %s", method, path, response).isTrue();
+    }
+
+    private static boolean tryApplySettings(ElasticsearchCluster cluster, String settings) {
+        try {
+            return cluster.electedMaster()
+                    .request("PUT", "/_cluster/settings", settings)
+                    .isSuccess();
+        } catch (IOException e) {
+            // Asked again.
+            return false;
+        }
+    }
+
+    private static double millisSince(long nanos) {
+        return (System.nanoTime() - nanos) / 1e6;
+    }
+
+    private final long startNanos = System.nanoTime();
+
+    private void logProgress(String description) {
+        System.out.printf(Locale.ROOT, "ELASTICSEARCH: after %.1f s %s%n", millisSince(startNanos) / 1e3, description);
+    }
+}

@@ -1,0 +1,206 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.DnsQuery;
+import org.haarbiter.testkit.ElasticsearchCluster;
+import org.haarbiter.testkit.ElasticsearchNode;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.FailoverRun;
+import org.haarbiter.testkit.cluster.Fault;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Two real clusters of Elasticsearch, one open to clients and one fed by a message stream: what happens to single nodes is the
+ * cluster's own affair; where all of it is lost, or a person wants it, the other one takes over, and nothing is lost.
+ */
+@Tag("servers")
+class ElasticsearchIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final int WRITES = 100;
+
+    /** A node that starts on the same two cores can stall the other nodes for longer than the default probe timeout. */
+    private static final String PROFILE = TestClusterSpec.LONG_LEASE_PROFILE + ", probe-timeout-millis: 8000";
+
+    private static final int MEMBERS = 3;
+    private static final String BACKUP_CLUSTER = "elasticsearch-2";
+    private static final String PINNED_CLUSTER = "elasticsearch-3";
+    private static final String TRAFFIC_CLASS = "marketing";
+
+    @Test
+    void clusterSurvivesNodeFailureAndFailsOverAsUnit() throws IOException, SQLException, InterruptedException {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-es-");
+        System.out.println("ELASTICSEARCH: evidence is kept in " + workDir + " if this fails");
+        try (TestCluster cluster =
+                TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
+                        .withProfile(PROFILE)
+                        .withMembers(MEMBERS))) {
+            awaitRecovered(cluster);
+            GroupView adopted = currentGroup(cluster);
+            ElasticsearchCluster first = (ElasticsearchCluster) cluster.database(adopted.primary());
+
+            verifyPinnedTrafficClass(cluster);
+            verifyElectedNodeKill(cluster, first);
+            assertThat(currentGroup(cluster).epoch()).as("no switch").isEqualTo(adopted.epoch());
+
+            FailoverRun.Result switchover =
+                    FailoverRun.run(cluster, Fault.SWITCHOVER, FailoverRun.Client.DNS, WRITES, 1_000_000);
+            System.out.println(switchover);
+            assertLossless(switchover);
+
+            awaitRecovered(cluster);
+            FailoverRun.Result failover =
+                    FailoverRun.run(cluster, Fault.KILL, FailoverRun.Client.DNS, WRITES, 2_000_000);
+            System.out.println(failover);
+            assertLossless(failover);
+            assertThat(cluster.api().switches(TestCluster.GROUP).get(0).safety().proof())
+                    .contains("lossless");
+
+            DatabaseServer oldPrimary = cluster.database(failover.from());
+            oldPrimary.restart();
+            awaitRecovered(cluster);
+            assertThat(cluster.dataClient().summary(oldPrimary))
+                    .isEqualTo(cluster.dataClient().summary(cluster.database(failover.to())));
+            assertThat(cluster.dataClient().summary(cluster.database(PINNED_CLUSTER)))
+                    .as("the cluster of the class was fed through all switches")
+                    .isEqualTo(cluster.dataClient().summary(oldPrimary));
+            verifyTrafficClassRemoval(cluster);
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    /** Its cluster hangs, and it falls back to the backup, never to the cluster that takes the writes; and comes home. */
+    private static void verifyPinnedTrafficClass(TestCluster cluster) throws IOException, InterruptedException {
+        CommandOutput result = HactlRunner.capture(
+                cluster,
+                "traffic-class",
+                "set",
+                TestCluster.GROUP,
+                TRAFFIC_CLASS,
+                "--pin",
+                PINNED_CLUSTER,
+                "--fallback",
+                "replicas",
+                "--reason",
+                "its load must not hurt the orders");
+        assertThat(result.exitCode()).as(result.err()).isZero();
+        awaitAddresses(cluster, TRAFFIC_CLASS, PINNED_CLUSTER);
+        awaitAddresses(cluster, TestCluster.GROUP + "-ro", BACKUP_CLUSTER);
+        DatabaseServer pinned = cluster.database(PINNED_CLUSTER);
+        pinned.freeze();
+        awaitAddresses(cluster, TRAFFIC_CLASS, BACKUP_CLUSTER);
+        assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP).out())
+                .contains("TRAFFIC_CLASS_UNHEALTHY", TRAFFIC_CLASS + " is pinned to " + PINNED_CLUSTER)
+                .contains("fallen back to " + BACKUP_CLUSTER);
+        pinned.thaw();
+        awaitAddresses(cluster, TRAFFIC_CLASS, PINNED_CLUSTER);
+        awaitRecovered(cluster);
+    }
+
+    private static void verifyTrafficClassRemoval(TestCluster cluster) throws IOException, InterruptedException {
+        CommandOutput result = HactlRunner.capture(
+                cluster, "traffic-class", "remove", TestCluster.GROUP, TRAFFIC_CLASS, "--reason", "the sale is over");
+        assertThat(result.exitCode()).as(result.err()).isZero();
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has no class any more, and the DNS neither",
+                        TIMEOUT,
+                        group -> group.dns().state().equals("served")
+                                && group.dns().desired().stream()
+                                        .noneMatch(name -> name.name().equals(TRAFFIC_CLASS)));
+        assertThat(addresses(cluster, TRAFFIC_CLASS)).isEmpty();
+    }
+
+    /** The name leads to the nodes of this cluster and to nothing else, and the DNS server says so. */
+    private static void awaitAddresses(TestCluster testCluster, String name, String cluster) throws IOException {
+        List<String> expected = ((ElasticsearchCluster) testCluster.database(cluster))
+                .nodes().stream().map(node -> node.http().host()).sorted().toList();
+        testCluster
+                .api()
+                .await(
+                        TestCluster.GROUP,
+                        name + " leads to " + expected,
+                        TIMEOUT,
+                        group -> group.dns().state().equals("served")
+                                && group.dns().desired().stream()
+                                        .anyMatch(entry -> entry.name().equals(name)
+                                                && entry.addresses().equals(expected)));
+        assertThat(addresses(testCluster, name)).containsExactlyInAnyOrderElementsOf(expected);
+    }
+
+    /** What the DNS server says of a name. */
+    private static List<String> addresses(TestCluster cluster, String name) throws IOException {
+        return DnsQuery.query(cluster.dns().address(), name + "." + TestCluster.ZONE, "A");
+    }
+
+    /** Nodes that an agent has killed are started, as a service manager does. */
+    private static void awaitRecovered(TestCluster cluster) {
+        cluster.api().await(TestCluster.GROUP, "is whole", TIMEOUT, group -> {
+            cluster.databases().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
+            return ArbiterApi.isRecovered(group, MEMBERS);
+        });
+    }
+
+    private static GroupView currentGroup(TestCluster cluster) {
+        return cluster.api().await(TestCluster.GROUP, "is there", TIMEOUT, group -> true);
+    }
+
+    private static void assertLossless(FailoverRun.Result result) {
+        assertThat(result.lost()).as("acknowledged writes lost").isZero();
+        assertThat(result.twoWritersMillis()).as("time with two writers").isZero();
+        assertThat(result.to()).isNotEqualTo(result.from());
+    }
+
+    private static void verifyElectedNodeKill(TestCluster testCluster, ElasticsearchCluster cluster)
+            throws IOException {
+        ElasticsearchNode elected = cluster.electedMaster();
+        try (WriteWorkload load = WriteWorkload.start(
+                testCluster.dnsTarget(),
+                WriteWorkload.Config.of(4, WRITES)
+                        .withWarmServers(testCluster.addresses())
+                        .withClient(testCluster.dataClient()))) {
+            load.awaitAcknowledged(3 * WRITES, TIMEOUT);
+            elected.kill9();
+            load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);
+            testCluster
+                    .api()
+                    .await(
+                            TestCluster.GROUP,
+                            "tells of the node that has ended, and its names leave it out",
+                            TIMEOUT,
+                            group -> reportsDeadNode(group, cluster.name(), elected.name())
+                                    && group.dns().state().equals("served")
+                                    && group.dns().desired().stream()
+                                            .noneMatch(name -> name.addresses()
+                                                    .contains(elected.http().host())));
+            elected.restart();
+            awaitAddresses(testCluster, TestCluster.GROUP + "-rw", cluster.name());
+            assertThat(load.findLostWrites(cluster)).as("acknowledged and lost").isEmpty();
+        }
+    }
+
+    private static boolean reportsDeadNode(GroupView group, String member, String node) {
+        return group.members().stream()
+                .filter(m -> m.name().equals(member))
+                .map(MemberView::problems)
+                .anyMatch(problems -> problems.stream()
+                        .anyMatch(p -> p.code() == ProblemCode.CLUSTER_NODE_UNHEALTHY
+                                && p.message().contains(node + " is dead")));
+    }
+}

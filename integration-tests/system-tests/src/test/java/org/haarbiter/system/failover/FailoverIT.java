@@ -1,0 +1,192 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.Objects;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.cluster.ArbiterSystem;
+import org.haarbiter.testkit.cluster.FailoverRun;
+import org.haarbiter.testkit.cluster.Fault;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * A real primary is struck under load: one open primary afterwards, no acknowledged write lost, never two servers that
+ * acknowledge at once, DNS at the new primary, the switch on record. Needs root for the hosts that are cut off. MariaDB is killed in
+ * {@link IntegrationsIT}.
+ */
+@Tag("servers")
+class FailoverIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    /** The profile that masters and agents use unless their settings name another. */
+    private static final String DEFAULT_PROFILE = "normal";
+
+    private static final int WRITES_PER_SECOND = 200;
+
+    @Test
+    @Tag("gate")
+    void mysqlSwitchesOverAndFailsOverWithDefaultProfile() throws IOException, SQLException {
+        Path workDir = workDirectory();
+        try (TestCluster cluster = TestCluster.open(
+                TestClusterSpec.of(TestClusterSpec.Engine.MYSQL, workDir, false).withProfile(DEFAULT_PROFILE))) {
+            FailoverRun.Result switchover = replacePrimary(cluster, Fault.SWITCHOVER, cluster.dataClient(), 1);
+            assertThat(recordedSwitch(cluster, switchover).kind()).isEqualTo("switchover");
+            verifyLosslessFailover(
+                    cluster, replacePrimary(cluster, Fault.KILL, cluster.dataClient(), FailoverRun.IDS_PER_RUN));
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    @Test
+    @Tag("gate")
+    void partitionedMariadbPrimaryIsReplaced() throws IOException, SQLException {
+        failedPrimaryIsReplacedWithoutDataLoss(TestClusterSpec.Engine.MARIADB, Fault.PARTITION);
+    }
+
+    /** Redis replicates asynchronously, so only a client that waits for a replica is safe from loss. */
+    @Test
+    @Tag("gate")
+    void killedRedisPrimaryIsReplacedWithDefaultProfile() throws IOException, SQLException {
+        Path workDir = workDirectory();
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.REDIS, workDir, false)
+                .withMembers(3)
+                .withProfile(DEFAULT_PROFILE))) {
+            FailoverRun.Result result = replacePrimary(cluster, Fault.KILL, DataClient.redisWithWait(1, 200), 1);
+            assertThat(recordedSwitch(cluster, result).kind()).isEqualTo("failover");
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    @Test
+    @Tag("gate")
+    void killedElasticsearchClusterIsReplaced() throws IOException, SQLException {
+        Path workDir = workDirectory();
+        try (TestCluster cluster =
+                TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
+                        .withNodes(1))) {
+            SwitchView switchView =
+                    recordedSwitch(cluster, replacePrimary(cluster, Fault.KILL, cluster.dataClient(), 1));
+            assertThat(switchView.kind()).isEqualTo("failover");
+            assertThat(switchView.safety().proof()).contains("lossless");
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"MYSQL,HANG", "MYSQL,PARTITION", "MARIADB,HANG"})
+    void failedPrimaryIsReplacedWithoutDataLoss(TestClusterSpec.Engine engine, Fault fault)
+            throws IOException, SQLException {
+        boolean separateHosts = fault == Fault.PARTITION;
+        if (separateHosts) {
+            RootPrivileges.assumeNetworkNamespaces();
+        }
+        Path workDir = workDirectory();
+        try (TestCluster cluster = TestCluster.open(
+                TestClusterSpec.of(engine, workDir, separateHosts).withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
+            verifyLosslessFailover(cluster, replacePrimary(cluster, fault, cluster.dataClient(), 1));
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private static Path workDirectory() throws IOException {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-it-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        return workDir;
+    }
+
+    /** Injects the fault while a client writes through the DNS name, and checks what holds for every engine. */
+    private static FailoverRun.Result replacePrimary(TestCluster cluster, Fault fault, DataClient client, long firstId)
+            throws IOException {
+        int rate = cluster.spec().engine() == TestClusterSpec.Engine.ELASTICSEARCH
+                ? WRITES_PER_SECOND / 2
+                : WRITES_PER_SECOND;
+        FailoverRun.Result result = FailoverRun.run(
+                cluster,
+                new ArbiterSystem(cluster),
+                new FailoverRun.Spec(fault, FailoverRun.Client.DNS, client, rate, firstId, Duration.ZERO));
+        System.out.println(result);
+        assertThat(result.outageMillis())
+                .as("the outage, which is infinite if the primary was replaced before the fault")
+                .isFinite();
+        assertThat(result.lost()).as("acknowledged writes lost").isZero();
+        assertThat(result.twoWritersMillis()).as("time with two writers").isZero();
+        assertThat(result.to()).isNotEqualTo(result.from());
+        assertThat(recordedSwitch(cluster, result).outcome()).isEqualTo("completed");
+        verifyOutage(recordedSwitch(cluster, result), fault);
+        assertThat(cluster.dns().lookUp(cluster.writeName()))
+                .as("address of %s", cluster.writeName())
+                .hasValue(cluster.database(result.to()).address().host());
+        verifyOldPrimaryIsFenced(cluster, result.from());
+        return result;
+    }
+
+    /** A slower machine only makes an outage longer, so each bound here is a lower one. */
+    private static void verifyOutage(SwitchView switchView, Fault fault) {
+        OutageView outage = Objects.requireNonNull(switchView.outage(), "the switch has no outage");
+        System.out.println(outage);
+        assertThat(outage.failoverMillis()).isPositive();
+        if (fault == Fault.SWITCHOVER) {
+            assertThat(outage.detectionMillis()).isNull();
+            assertThat(outage.totalMillis()).isEqualTo(outage.failoverMillis());
+            return;
+        }
+        long detectionMillis = Objects.requireNonNull(outage.detectionMillis());
+        assertThat(outage.totalMillis()).isEqualTo(detectionMillis + Objects.requireNonNull(outage.failoverMillis()));
+        Timing timing = Timing.Profile.NORMAL.timing();
+        if (fault == Fault.HANG) {
+            assertThat(detectionMillis).as("detection of a hang").isGreaterThanOrEqualTo(timing.probeTimeoutMillis());
+        } else if (fault == Fault.PARTITION) {
+            assertThat(detectionMillis)
+                    .as("detection of a partition")
+                    .isGreaterThanOrEqualTo(timing.heartbeatTimeoutMillis());
+        }
+    }
+
+    private static SwitchView recordedSwitch(TestCluster cluster, FailoverRun.Result result) {
+        return cluster.api().switches(TestCluster.GROUP).stream()
+                .filter(view -> view.from().equals(result.from()) && view.to().equals(result.to()))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private static void verifyLosslessFailover(TestCluster cluster, FailoverRun.Result result) throws IOException {
+        SwitchView switchView = recordedSwitch(cluster, result);
+        assertThat(switchView.kind()).isEqualTo("failover");
+        assertThat(switchView.safety().proof()).contains("lossless");
+        assertThat(switchView.safety().targetPosition()).isNotEmpty();
+        assertThat(switchView.phasesMillis())
+                .containsKeys("start_committed", "sealed", "candidate_committed", "promoted", "dns");
+        cluster.awaitAudited(
+                "m1", TIMEOUT, "switch-started", "candidate-selected", "switch-completed", "dns-published");
+    }
+
+    /** Killed, or fenced: whatever the leader hears of it from now on, it isn't writable. */
+    private static void verifyOldPrimaryIsFenced(TestCluster cluster, String oldPrimary) {
+        GroupView group = cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "shows the old primary closed",
+                        TIMEOUT,
+                        g -> g.members().stream()
+                                .anyMatch(m -> m.name().equals(oldPrimary)
+                                        && !m.writes().writable()
+                                        && !m.role().equals("primary")
+                                        && m.writes().writableEpoch() == 0));
+        assertThat(group.members().stream().filter(m -> m.writes().writableEpoch() == group.epoch()))
+                .hasSize(1);
+    }
+}

@@ -1,0 +1,55 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.Random;
+import org.haarbiter.bench.FaultsBench;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.cluster.FaultScenarioRunner;
+import org.haarbiter.testkit.cluster.FaultScenarios;
+import org.haarbiter.testkit.cluster.SiteClients;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/**
+ * Some of the stories that {@code scripts/bench.sh faults} plays: with clients on both sides of a cut, cuts of one direction,
+ * and a frozen agent. Needs root for its hosts. The full partition of a MariaDB primary is in {@link FailoverIT}.
+ */
+@Tag("servers")
+class FaultsIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+
+    @ParameterizedTest
+    @CsvSource({
+        "MYSQL, cut-site stop-agent",
+        "MARIADB, primary-mute primary-deaf",
+        "REDIS, stop-primary cut-primary kill-primary-while-copying restart-primary-empty kill-primary-and-replica kill-leader-and-primary"
+    })
+    void groupRecoversFromFaultsWithoutInvariantViolations(TestClusterSpec.Engine engine, String scenarios)
+            throws IOException, SQLException {
+        RootPrivileges.assumeNetworkNamespaces();
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-faults-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        try (TestCluster cluster = TestCluster.open(FaultsBench.clusterSpec(engine, workDir, "fast"))) {
+            cluster.recover(TIMEOUT);
+            long firstId = SiteClients.IDS_PER_RUN;
+            for (String name : scenarios.split(" ", -1)) {
+                FaultScenarioRunner.Result result =
+                        FaultScenarioRunner.run(cluster, FaultScenarios.named(name), new Random(firstId), firstId);
+                System.out.println(result.summary());
+                assertThat(result.violations())
+                        .as("what broke in %s: %s", name, result)
+                        .isEmpty();
+                firstId += SiteClients.IDS_PER_RUN;
+            }
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+}

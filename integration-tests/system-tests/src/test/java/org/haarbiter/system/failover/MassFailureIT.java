@@ -1,0 +1,39 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.haarbiter.bench.MassFailureBench;
+import org.haarbiter.testkit.cluster.SiteLossScenario;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The storms of the bench, in a fleet that a busy machine can carry. No time is judged. */
+@Tag("servers")
+class MassFailureIT {
+    @Test
+    void fleetSurvivesUpgradeKillsAndSiteLossWithoutNeedlessSwitch() throws Exception {
+        MassFailureBench bench = new MassFailureBench();
+        bench.groups = 40;
+        bench.scenarios = List.of(
+                MassFailureBench.Scenario.UPGRADE, MassFailureBench.Scenario.KILLS, MassFailureBench.Scenario.SITE);
+
+        assertThat(bench.call()).isZero();
+    }
+
+    /** The site has the leader and the primaries of several groups. */
+    @Test
+    void everyGroupIsWritableAgainAfterSiteLoss() throws Exception {
+        int groups = 6;
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-site-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        // Two at once. That the others wait for their turn can be over before anybody looks: MassFailureTest shows it.
+        SiteLossScenario.Outcome outcome = SiteLossScenario.run(
+                groups, workDir, "normal", "mass-failure: {max-concurrent-failovers-per-site: 2}\n");
+        assertThat(outcome.writeMillis()).hasSize(groups);
+        assertThat(outcome.dnsMillis()).isPositive();
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+}

@@ -1,0 +1,415 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.WriteHistory;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInfo;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/**
+ * Masters are killed, frozen and robbed of their disk beside a real group that takes writes: the group never
+ * switches on their account, and switches when it must. One arena for all; the last two tests need root, to mount a small tmpfs.
+ */
+@Tag("servers")
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class MastersIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int RATE = 200;
+    private static final int MEMBERS = 3;
+    private static final int MASTERS = 5;
+    private static final int SNAPSHOT_ENTRIES = 10;
+
+    @RegisterExtension
+    static final SharedResources RESOURCES = new SharedResources("masters");
+
+    private static TestCluster cluster;
+    private static Path workDir;
+    private static Path smallDisk;
+    private static long firstId = 1;
+
+    /** The group as the test found it, and its switches on record by then. */
+    private GroupView before;
+
+    private int switches;
+
+    @BeforeAll
+    static void startCluster() throws IOException, SQLException, InterruptedException {
+        workDir = RESOURCES.workDir();
+        // m2's log lies on a disk of its own from the start; it is filled, and made read-only, in the last tests.
+        smallDisk = Files.createDirectories(workDir.resolve("m2").resolve("raft"));
+        if (RootPrivileges.canMount()) {
+            run("mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", smallDisk.toString());
+            RESOURCES.add(() -> run("umount", "-l", smallDisk.toString()));
+        }
+        cluster = RESOURCES.add(TestCluster.open(new TestClusterSpec(
+                TestClusterSpec.Engine.MARIADB,
+                MEMBERS,
+                workDir,
+                false,
+                MASTERS,
+                TestClusterSpec.LONG_LEASE_PROFILE,
+                "lossless",
+                "snapshot-every-entries: " + SNAPSHOT_ENTRIES + "\n")));
+    }
+
+    @BeforeEach
+    void recoverCluster(TestInfo test) throws IOException {
+        System.out.println(test.getDisplayName());
+        cluster.recover(TIMEOUT);
+        before = group();
+        switches = switches().size();
+    }
+
+    @Test
+    @Order(1)
+    void killedLeaderIsReplacedWithoutSwitchAndCatchesUp() throws IOException, SQLException {
+        killAndRestart(List.of(cluster.awaitLeader(TIMEOUT)));
+    }
+
+    @Test
+    @Order(2)
+    void killedMinorityIncludingLeaderRejoins() throws IOException, SQLException {
+        String leader = cluster.awaitLeader(TIMEOUT);
+        killAndRestart(List.of(leader, follower(leader)));
+    }
+
+    /** At once; under writes, which mustn't notice. */
+    private void killAndRestart(List<String> masters) throws IOException, SQLException {
+        SqlServer primary = cluster.awaitSteady(TIMEOUT);
+        String leader = cluster.awaitLeader(TIMEOUT);
+        WriteWorkload load = startLoad();
+        try (load) {
+            load.awaitAcknowledged(RATE, TIMEOUT);
+            long killedAt = System.nanoTime();
+            masters.forEach(m -> cluster.master(m).kill9());
+            String newLeader = awaitOtherLeader(leader);
+            System.out.printf(
+                    "%s killed, %s leads as the admin API says after %.0f ms%n",
+                    masters, newLeader, (System.nanoTime() - killedAt) / 1e6);
+            WriteHistory after = verifyWritesOutlastLease(load, killedAt);
+            assertThat(after.acks()).allSatisfy(a -> assertThat(a.server()).isEqualTo(primary.address()));
+            for (String master : masters) {
+                cluster.master(master).start();
+                awaitCaughtUp(master);
+            }
+        }
+        assertThat(load.findLostWrites(primary)).as("acknowledged writes lost").isEmpty();
+        assertNoSwitch();
+    }
+
+    /** Whoever would have fenced itself for the lack of a leader has done so by then. */
+    private static WriteHistory verifyWritesOutlastLease(WriteWorkload load, long sinceNanos) {
+        load.awaitAcknowledged(
+                load.history().ids().size() + RATE * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 1), TIMEOUT);
+        WriteHistory history = load.history().between(sinceNanos, System.nanoTime());
+        System.out.printf("longest silence %.0f ms%n", history.maxGapMillis());
+        assertThat(history.maxGapMillis())
+                .as("ms without an acknowledged write")
+                .isLessThan(TestClusterSpec.LONG_LEASE_MILLIS);
+        return history;
+    }
+
+    private static String follower(String leader) {
+        return cluster.masterNames().stream()
+                .filter(m -> !m.equals(leader))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Test
+    @Order(3)
+    void frozenFollowerCausesNoSwitchAfterThaw() throws IOException {
+        String follower = follower(cluster.awaitLeader(TIMEOUT));
+        cluster.master(follower).freeze();
+        // Longer than several election timeouts, so that it wakes with all its timers past.
+        awaitStatus("is 3 s older", TIMEOUT, afterMillis(3_000));
+        cluster.master(follower).thaw();
+        awaitCaughtUp(follower);
+        assertNoSwitch();
+    }
+
+    @Test
+    @Order(4)
+    @Tag("gate")
+    void failsOverWhenLeaderAndPrimaryDieTogether() throws IOException, SQLException {
+        SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
+        String leader = cluster.awaitLeader(TIMEOUT);
+        WriteWorkload load = startLoad();
+        SqlServer newPrimary;
+        try (load) {
+            load.awaitAcknowledged(RATE, TIMEOUT);
+            long faultedAt = System.nanoTime();
+            cluster.master(leader).kill9();
+            oldPrimary.kill9();
+            WriteHistory.Outage outage = load.awaitOutageEnd(faultedAt, oldPrimary.address(), TIMEOUT);
+            System.out.printf("both killed: outage %.0f ms%n", outage.durationMillis());
+            load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
+            newPrimary = cluster.sqlGroup().serverAt(outage.newServer());
+        }
+        cluster.api().awaitPublished(TestCluster.GROUP, TIMEOUT);
+        assertThat(load.findLostWrites(newPrimary))
+                .as("acknowledged writes lost")
+                .isEmpty();
+        assertThat(load.history().provenTwoWritersMillis()).isZero();
+        GroupView group = group();
+        assertThat(group.epoch()).isGreaterThan(before.epoch());
+        assertThat(group.primary()).isEqualTo(newPrimary.name()).isNotEqualTo(oldPrimary.name());
+        assertThat(group.members().stream().filter(m -> m.writes().writable())).hasSize(1);
+        cluster.master(leader).start();
+        awaitCaughtUp(leader);
+        oldPrimary.restart();
+        oldPrimary.awaitReady(TIMEOUT);
+    }
+
+    @Test
+    @Order(5)
+    void writesContinueWithoutMastersWhilePeersAreReachable() throws IOException, SQLException {
+        SqlServer primary = cluster.awaitSteady(TIMEOUT);
+        awaitTrue(
+                "the primary has its list of peers",
+                () -> group().guarantees().peers().size() == MEMBERS - 1);
+        ChildProcess peer = cluster.agent(group().guarantees().peers().get(0));
+        WriteWorkload load = startLoad();
+        try (load) {
+            load.awaitAcknowledged(RATE, TIMEOUT);
+            long killedAt = System.nanoTime();
+            for (String master : cluster.masterNames()) {
+                cluster.master(master).kill9();
+            }
+            for (String master : cluster.masterNames()) {
+                cluster.master(master).awaitExit(TIMEOUT);
+            }
+            verifyWritesOutlastLease(load, killedAt);
+
+            peer.kill9();
+            awaitTrue("a primary that can't ask a peer is fenced", () -> readOnlyIs("1", primary));
+            peer.start();
+            awaitTrue("it opens again when all its peers permit it", () -> readOnlyIs("0", primary));
+            load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
+
+            for (String master : cluster.masterNames()) {
+                cluster.master(master).start();
+            }
+            cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
+            for (String master : cluster.masterNames()) {
+                awaitCaughtUp(master);
+            }
+            load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
+            assertThat(load.history().acks())
+                    .allSatisfy(a -> assertThat(a.server()).isEqualTo(primary.address()));
+        }
+        assertThat(load.findLostWrites(primary)).as("acknowledged writes lost").isEmpty();
+        assertNoSwitch();
+    }
+
+    private static boolean readOnlyIs(String expected, SqlServer server) {
+        try {
+            return server.queryAsRoot("SELECT @@global.read_only").equals(expected);
+        } catch (SQLException e) {
+            // A fence ends all connections, this one as well: asked again.
+            return false;
+        }
+    }
+
+    @Test
+    @Order(6)
+    void masterWithFullDiskExitsAndOthersContinue() throws IOException, InterruptedException {
+        RootPrivileges.assumeMounts("mount a small tmpfs");
+        Path filler = smallDisk.resolve("filler");
+        fill(filler);
+        ChildProcess master = cluster.master("m2");
+        master.awaitExit(TIMEOUT);
+        assertThat(master.exitCode()).isEqualTo(1);
+        assertDiskErrorLogged(0);
+        assertOtherMastersContinue();
+        Files.delete(filler);
+        master.start();
+        awaitCaughtUp("m2");
+    }
+
+    @Test
+    @Order(7)
+    void masterWithReadOnlyDiskFailsToStartAndOthersContinue() throws IOException, InterruptedException {
+        RootPrivileges.assumeMounts("mount a small tmpfs");
+        int logOffset = Files.readString(workDir.resolve("m2").resolve("log")).length();
+        ChildProcess master = cluster.master("m2");
+        // A disk with files that are open for writing can't be remounted.
+        master.kill9();
+        master.awaitExit(TIMEOUT);
+        run("mount", "-o", "remount,ro", smallDisk.toString());
+        master.start();
+        master.awaitExit(TIMEOUT);
+        assertThat(master.exitCode()).isEqualTo(1);
+        assertDiskErrorLogged(logOffset);
+        assertOtherMastersContinue();
+        run("mount", "-o", "remount,rw", smallDisk.toString());
+        master.start();
+        awaitCaughtUp("m2");
+    }
+
+    private static void assertDiskErrorLogged(int logOffset) throws IOException {
+        String log = Files.readString(workDir.resolve("m2").resolve("log")).substring(logOffset);
+        assertThat(log).contains("is full or read-only").contains(smallDisk.toString());
+        System.out.println(log.lines()
+                .filter(l -> l.contains("is full or read-only"))
+                .findFirst()
+                .orElseThrow());
+    }
+
+    private void assertOtherMastersContinue() throws IOException, InterruptedException {
+        pauseAndResume("four masters still decide");
+        assertThat(cluster.awaitLeader(TIMEOUT)).isNotEqualTo("m2");
+        assertNoSwitch();
+    }
+
+    private static void pauseAndResume(String reason) throws IOException, InterruptedException {
+        hactl("pause", "--fleet", "--reason", reason);
+        hactl("resume", "--fleet", "--reason", reason);
+    }
+
+    /** On a busy machine Raft may give a change up after a second or two, and whoever wants it asks again. */
+    private static void hactl(String... arguments) throws IOException, InterruptedException {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (HactlRunner.run(cluster, arguments) != 0) {
+            assertThat(System.nanoTime())
+                    .as("hactl " + String.join(" ", arguments))
+                    .isLessThan(deadline);
+        }
+    }
+
+    private static WriteWorkload startLoad() {
+        long from = firstId;
+        firstId += 1_000_000;
+        return WriteWorkload.start(
+                cluster.dnsTarget(),
+                WriteWorkload.Config.of(8, RATE)
+                        .withWarmServers(cluster.addresses())
+                        .withFirstId(from)
+                        .withHost(cluster.clientHost()));
+    }
+
+    private static GroupView group() {
+        return cluster.api().await(TestCluster.GROUP, "is known", TIMEOUT, g -> true);
+    }
+
+    private static List<SwitchView> switches() {
+        return cluster.api().switches(TestCluster.GROUP);
+    }
+
+    private void assertNoSwitch() {
+        GroupView current = group();
+        assertThat(current.epoch()).as("epoch").isEqualTo(before.epoch());
+        assertThat(current.primary()).isEqualTo(before.primary());
+        assertThat(switches()).as("switches on record").hasSize(switches);
+    }
+
+    private interface Condition {
+        boolean isMet() throws IOException;
+    }
+
+    private static void awaitTrue(String description, Condition condition) throws IOException {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!condition.isMet()) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException("waited " + TIMEOUT.toSeconds() + " s until " + description);
+            }
+            LockSupport.parkNanos(5_000_000);
+        }
+    }
+
+    private static Predicate<StatusView> afterMillis(long millis) {
+        long start = System.nanoTime();
+        return s -> System.nanoTime() - start > millis * 1_000_000;
+    }
+
+    private static StatusView awaitStatus(String description, Duration timeout, Predicate<StatusView> condition) {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        StatusView status = cluster.api().status();
+        while (status == null || !condition.test(status)) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException("waited until the status " + description + "; last: " + status);
+            }
+            LockSupport.parkNanos(5_000_000);
+            status = cluster.api().status();
+        }
+        return status;
+    }
+
+    private static String awaitOtherLeader(String oldLeader) {
+        return awaitStatus(
+                        "names another leader than " + oldLeader,
+                        TIMEOUT,
+                        s -> !s.leader().isEmpty() && !s.leader().equals(oldLeader))
+                .leader();
+    }
+
+    /** Until this master has applied as much as the leader had when it was asked. */
+    private static void awaitCaughtUp(String master) {
+        StatusView leaderStatus =
+                awaitStatus("names a leader", TIMEOUT, s -> !s.leader().isEmpty());
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        StatusView localStatus = cluster.api().localStatus(cluster.adminAddress(master));
+        while (localStatus == null
+                || localStatus.appliedIndex() < leaderStatus.appliedIndex()
+                || !epochs(localStatus).equals(epochs(leaderStatus))) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException(
+                        master + " hasn't caught up; the leader had " + leaderStatus + ", it has " + localStatus);
+            }
+            LockSupport.parkNanos(5_000_000);
+            localStatus = cluster.api().localStatus(cluster.adminAddress(master));
+        }
+    }
+
+    private static List<Long> epochs(StatusView status) {
+        return status.groups().stream().map(GroupSummary::epoch).toList();
+    }
+
+    private static void fill(Path file) throws IOException {
+        byte[] block = new byte[4 << 10];
+        try (OutputStream out = Files.newOutputStream(file)) {
+            while (true) {
+                out.write(block);
+            }
+        } catch (IOException e) {
+            assertThat(e).hasMessageContaining("No space");
+        }
+    }
+
+    private static void run(String... command) throws IOException, InterruptedException {
+        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        if (process.waitFor() != 0) {
+            throw new IOException(String.join(" ", command) + ": " + output);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** A group that has failed over waits before it does so again, and a person ends the wait, on real servers. */
+@Tag("servers")
+class RepeatedFailoverIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int MEMBERS = 4;
+
+    @Test
+    void cooldownBlocksNextFailoverUntilAcknowledged() throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-repeated-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        TestClusterSpec spec = new TestClusterSpec(
+                TestClusterSpec.Engine.MARIADB,
+                MEMBERS,
+                workDir,
+                false,
+                3,
+                TestClusterSpec.LONG_LEASE_PROFILE,
+                "lossless",
+                "failover-cooldown: {initial-millis: 600000}\n");
+        try (TestCluster cluster = TestCluster.open(spec)) {
+            cluster.recover(TIMEOUT);
+            CommandOutput earlyAck = ack(cluster);
+            while (earlyAck.exitCode() == 0) {
+                // So many processes that start at once can bring a failover of their own.
+                earlyAck = ack(cluster);
+            }
+            assertThat(earlyAck.exitCode()).isEqualTo(1);
+            assertThat(earlyAck.combined()).contains("no unacknowledged failover");
+
+            SqlServer firstPrimary = cluster.awaitSteady(TIMEOUT);
+            firstPrimary.kill9();
+            GroupView afterFailover = awaitOtherPrimary(cluster, firstPrimary.name());
+            assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP).out())
+                    .contains("FAILOVER_COOLDOWN");
+
+            SqlServer secondPrimary = cluster.sqlGroup().servers().stream()
+                    .filter(server -> server.name().equals(afterFailover.primary()))
+                    .findFirst()
+                    .orElseThrow();
+            secondPrimary.kill9();
+            GroupView waiting = cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "waits before it fails over again",
+                            TIMEOUT,
+                            g -> g.problems().stream()
+                                    .anyMatch(p -> p.code() == ProblemCode.FAILOVER_BLOCKED
+                                            && p.command().equals("ack " + TestCluster.GROUP)));
+            assertThat(waiting.epoch()).isEqualTo(afterFailover.epoch());
+            assertThat(waiting.state()).isEqualTo("down");
+
+            CommandOutput result = ack(cluster);
+            assertThat(result.exitCode()).as(result.combined()).isZero();
+            assertThat(awaitOtherPrimary(cluster, secondPrimary.name()).primary())
+                    .isNotEqualTo(firstPrimary.name());
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private static GroupView awaitOtherPrimary(TestCluster cluster, String oldPrimary) {
+        return cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has failed over",
+                        TIMEOUT,
+                        g -> g.phase().equals("steady") && !g.primary().equals(oldPrimary));
+    }
+
+    private static CommandOutput ack(TestCluster cluster) throws Exception {
+        return HactlRunner.capture(cluster, "ack", TestCluster.GROUP, "--reason", "seen, the hosts are looked at");
+    }
+}

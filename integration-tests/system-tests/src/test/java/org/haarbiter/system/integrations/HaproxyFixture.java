@@ -1,0 +1,117 @@
+package org.haarbiter.system.integrations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.testkit.HaproxyServer;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.cluster.TestCluster;
+
+/** A real HAProxy with conf/haproxy.cfg in front of a group of three SQL servers. One thread. */
+final class HaproxyFixture implements AutoCloseable {
+    static final String WRITE_BACKEND = "orders-write";
+    static final String READ_BACKEND = "orders-read";
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int MEMBERS = 3;
+
+    final HostPort writeFrontend;
+    final HostPort readFrontend;
+    private final HaproxyServer haproxy;
+
+    HaproxyFixture(TestCluster cluster) throws IOException {
+        writeFrontend = FreeEndpoint.at("127.0.0.1");
+        readFrontend = FreeEndpoint.at("127.0.0.1");
+        haproxy = new HaproxyServer(
+                cluster.spec().workDir().resolve("haproxy"), configuration(cluster, writeFrontend, readFrontend));
+        haproxy.start();
+    }
+
+    @Override
+    public void close() throws IOException {
+        haproxy.close();
+    }
+
+    /** The sample, with this machine's addresses and a limit on the lag that is reached sooner. */
+    private static String configuration(TestCluster cluster, HostPort writeFrontend, HostPort readFrontend)
+            throws IOException {
+        String text = Files.readString(Path.of("..", "..", "conf", "haproxy.cfg"))
+                .replace("10.0.1.5:3306", writeFrontend.toString())
+                .replace("10.0.1.5:3307", readFrontend.toString())
+                .replace("max-lag=5s", "max-lag=1s");
+        for (int i = 1; i <= MEMBERS; i++) {
+            SqlServer server = cluster.sqlGroup().servers().get(i - 1);
+            text = text.replace(
+                    "server orders-" + i + " 10.0.1.2" + i + ":3306 check port 9201",
+                    "server " + server.name() + " " + server.address() + " check port "
+                            + cluster.healthAddress(server).port());
+        }
+        assertThat(text).doesNotContain("10.0.1.");
+        return text;
+    }
+
+    /** Polls the write backend every 10 ms until {@code stop} is set, fails if it ever has two servers, and counts the polls. */
+    long pollWriteBackend(AtomicBoolean stop) throws IOException {
+        long polls = 0;
+        while (!stop.get()) {
+            assertThat(haproxy.upServers(WRITE_BACKEND))
+                    .as("servers that receive writes")
+                    .hasSizeLessThan(2);
+            polls++;
+            LockSupport.parkNanos(10_000_000);
+        }
+        return polls;
+    }
+
+    /** Waits until exactly these servers of the backend are up. */
+    void awaitUp(String backend, List<String> servers) throws Exception {
+        await(backend + " to have " + servers, () -> haproxy.upServers(backend), servers);
+    }
+
+    private static void await(String description, Callable<List<String>> query, List<String> expected)
+            throws Exception {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        String last = "";
+        while (System.nanoTime() - deadline < 0) {
+            try {
+                List<String> actual = query.call();
+                if (actual.equals(expected)) {
+                    return;
+                }
+                last = actual.toString();
+            } catch (IOException e) {
+                last = String.valueOf(e.getMessage());
+            }
+            LockSupport.parkNanos(10_000_000);
+        }
+        throw new AssertionError("not within " + TIMEOUT + ": " + description + ", but " + last);
+    }
+
+    /** The {@code server_id} of the server that a new connection to this frontend reaches. */
+    static long serverId(HostPort frontend) throws SQLException {
+        try (Connection connection = DriverManager.getConnection(
+                        "jdbc:mysql://" + frontend + "/?sslMode=DISABLED&allowPublicKeyRetrieval=true",
+                        TestAccount.ROOT.user(),
+                        TestAccount.ROOT.password());
+                Statement statement = connection.createStatement();
+                ResultSet row = statement.executeQuery("SELECT @@server_id")) {
+            row.next();
+            return row.getLong(1);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+package org.haarbiter.system.integrations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import org.haarbiter.testkit.ServerBinaries;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The files in conf/prometheus pass their tools' checks. {@link IntegrationsIT} runs them against a cluster. */
+@Tag("servers")
+@Tag("gate")
+class PrometheusIT {
+    @Test
+    void shippedConfigurationIsValid() throws IOException {
+        assertThat(ServerBinaries.run("promtool", "check", "rules", file("rules.yml")))
+                .contains("SUCCESS");
+        assertThat(ServerBinaries.run("promtool", "test", "rules", file("rules_test.yml")))
+                .contains("SUCCESS");
+        assertThat(ServerBinaries.run("promtool", "check", "config", file("prometheus.yml")))
+                .contains("SUCCESS");
+        assertThat(ServerBinaries.run("amtool", "check-config", file("alertmanager.yml")))
+                .contains("SUCCESS");
+    }
+
+    private static String file(String name) {
+        return PrometheusFixture.CONF.resolve(name).toAbsolutePath().toString();
+    }
+}

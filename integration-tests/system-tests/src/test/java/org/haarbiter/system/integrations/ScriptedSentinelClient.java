@@ -1,0 +1,84 @@
+package org.haarbiter.system.integrations;
+
+import java.io.BufferedReader;
+import java.io.BufferedWriter;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.OutputStreamWriter;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.cluster.TestCluster;
+
+/** An application of another ecosystem: a script of {@code src/test/clients} that sets the keys that it is given by line. */
+final class ScriptedSentinelClient implements SentinelClient {
+    private static final long EXIT_TIMEOUT_SECONDS = 5;
+
+    private final Process process;
+    private final BufferedWriter keys;
+    private final BufferedReader responses;
+
+    private ScriptedSentinelClient(Process process) {
+        this.process = process;
+        this.keys = new BufferedWriter(new OutputStreamWriter(process.getOutputStream(), StandardCharsets.UTF_8));
+        this.responses = new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8));
+    }
+
+    /** With ioredis, in Node.js. */
+    static SentinelClient ioredis(List<HostPort> sentinels, String group) throws IOException {
+        return start(ServerBinaries.onPath("node"), "ioredis.cjs", sentinels, group);
+    }
+
+    /** With redis-py, in the Python whose packages are Debian's. */
+    static SentinelClient redisPy(List<HostPort> sentinels, String group) throws IOException {
+        return start(Path.of("/usr/bin/python3"), "redis_py.py", sentinels, group);
+    }
+
+    private static SentinelClient start(Path interpreter, String script, List<HostPort> sentinels, String group)
+            throws IOException {
+        List<String> command = new ArrayList<>(List.of(
+                interpreter.toString(),
+                TestCluster.checkoutRoot()
+                        .resolve("integration-tests/system-tests/src/test/clients")
+                        .resolve(script)
+                        .toString(),
+                group,
+                TestAccount.APPLICATION.user(),
+                TestAccount.APPLICATION.password(),
+                Long.toString(TIMEOUT.toMillis())));
+        sentinels.forEach(sentinel -> command.add(sentinel.toString()));
+        ProcessBuilder builder = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT);
+        builder.environment().put("NODE_PATH", ServerBinaries.clientModules().toString());
+        return new ScriptedSentinelClient(builder.start());
+    }
+
+    @Override
+    public void write(String key) throws IOException {
+        keys.write(key);
+        keys.newLine();
+        keys.flush();
+        String response = responses.readLine();
+        if (!"ok".equals(response)) {
+            throw new IOException(response == null ? "the script has ended" : response);
+        }
+    }
+
+    /** Ends the script; a write under way fails. */
+    @Override
+    public void close() throws IOException {
+        process.destroyForcibly();
+        try {
+            if (!process.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
+                throw new IOException("the script, process " + process.pid() + ", doesn't end");
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted while the script ends", e);
+        }
+    }
+}

@@ -1,0 +1,132 @@
+package org.haarbiter.system.integrations;
+
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.SetArgs;
+import io.lettuce.core.api.StatefulRedisConnection;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.TestAccount;
+import org.redisson.Redisson;
+import org.redisson.api.RedissonClient;
+import org.redisson.client.codec.StringCodec;
+import org.redisson.config.Config;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.JedisSentinelPool;
+
+/** An application that knows the Sentinels and the name of its group, and nothing else. Its client library is as it comes. */
+@SuppressWarnings("deprecation") // what most applications have
+interface SentinelClient extends AutoCloseable {
+    /** How long a command may take before the application gives it up and tries anew. */
+    Duration TIMEOUT = Duration.ofMillis(500);
+
+    /** Writes; throws where it isn't known to be written. */
+    void write(String key) throws Exception;
+
+    @Override
+    void close() throws IOException;
+
+    /** Opens one. */
+    interface Factory {
+        SentinelClient open(List<HostPort> sentinels, String group) throws Exception;
+
+        /** Tries again: what a library does for the first time can take longer than its limits on a busy machine. */
+        default SentinelClient openWithRetries(List<HostPort> sentinels, String group) throws Exception {
+            long deadline = System.nanoTime() + 60_000_000_000L;
+            while (true) {
+                try {
+                    return open(sentinels, group);
+                } catch (Exception e) {
+                    if (System.nanoTime() - deadline > 0) {
+                        throw e;
+                    }
+                }
+            }
+        }
+    }
+
+    static SentinelClient jedis(List<HostPort> sentinels, String group) {
+        Set<HostAndPort> addresses = sentinels.stream()
+                .map(sentinel -> new HostAndPort(sentinel.host(), sentinel.port()))
+                .collect(Collectors.toSet());
+        JedisSentinelPool pool = new JedisSentinelPool(
+                group,
+                addresses,
+                DefaultJedisClientConfig.builder()
+                        .user(TestAccount.APPLICATION.user())
+                        .password(TestAccount.APPLICATION.password())
+                        .timeoutMillis((int) TIMEOUT.toMillis())
+                        .build(),
+                DefaultJedisClientConfig.builder()
+                        .timeoutMillis((int) TIMEOUT.toMillis())
+                        .build());
+        return new SentinelClient() {
+            @Override
+            public void write(String key) {
+                try (Jedis jedis = pool.getResource()) {
+                    jedis.set(key, "1");
+                }
+            }
+
+            @Override
+            public void close() {
+                pool.close();
+            }
+        };
+    }
+
+    static SentinelClient lettuce(List<HostPort> sentinels, String group) {
+        RedisURI.Builder uri = RedisURI.Builder.sentinel(
+                sentinels.get(0).host(), sentinels.get(0).port(), group);
+        sentinels.stream().skip(1).forEach(sentinel -> uri.withSentinel(sentinel.host(), sentinel.port()));
+        uri.withAuthentication(
+                        TestAccount.APPLICATION.user(),
+                        TestAccount.APPLICATION.password().toCharArray())
+                .withTimeout(TIMEOUT);
+        io.lettuce.core.RedisClient client = io.lettuce.core.RedisClient.create(uri.build());
+        StatefulRedisConnection<String, String> connection = client.connect();
+        return new SentinelClient() {
+            @Override
+            public void write(String key) {
+                connection.sync().set(key, "1", SetArgs.Builder.ex(3_600));
+            }
+
+            @Override
+            public void close() {
+                connection.close();
+                client.shutdown(Duration.ZERO, Duration.ofSeconds(1));
+            }
+        };
+    }
+
+    static SentinelClient redisson(List<HostPort> sentinels, String group) {
+        Config config = new Config();
+        config.setCodec(StringCodec.INSTANCE);
+        config.setUsername(TestAccount.APPLICATION.user());
+        config.setPassword(TestAccount.APPLICATION.password());
+        config.useSentinelServers()
+                .setMasterName(group)
+                .setTimeout((int) TIMEOUT.toMillis())
+                .setConnectTimeout((int) TIMEOUT.toMillis())
+                .addSentinelAddress(sentinels.stream()
+                        .map(sentinel -> "redis://" + sentinel)
+                        .toArray(String[]::new));
+        RedissonClient client = Redisson.create(config);
+        return new SentinelClient() {
+            @Override
+            public void write(String key) {
+                client.getBucket(key).set("1");
+            }
+
+            @Override
+            public void close() {
+                client.shutdown();
+            }
+        };
+    }
+}

@@ -1,0 +1,136 @@
+package org.haarbiter.system.member;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.MemberFleet;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The member data path as a user runs it, while the primaries of its members, of its near cache and of its stream are killed.
+ * {@code ElasticsearchFaultsIT} has the same consumer while search clusters fail.
+ */
+@Tag("servers")
+class MemberIT {
+    /** Requests before each strike. */
+    private static final int REQUESTS_PER_FAULT = 5 * MemberFleet.RATE;
+
+    private static final long TIMEOUT_NANOS = 60_000_000_000L;
+
+    @Test
+    void responsesStayConsistentWhilePrimariesAreKilled() throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-member-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        try (MemberFleet fleet = new MemberFleet(
+                workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.ONE_CLUSTER, part -> {})) {
+            String ledger = workDir.resolve("ledger").toString();
+            ChildProcess broker = fleet.brokers().awaitMaster();
+            CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(() -> fleet.runLoad(22, ledger));
+            MemberFleet.awaitLedger(ledger, REQUESTS_PER_FAULT, load);
+            fleet.primary().kill9();
+            MemberFleet.awaitLedger(ledger, 2 * REQUESTS_PER_FAULT, load);
+            fleet.cachePrimary("north").kill9();
+            MemberFleet.awaitLedger(ledger, 3 * REQUESTS_PER_FAULT, load);
+            broker.kill9();
+            CommandOutput result = load.get();
+            System.out.println("MEMBER: " + result.combined().strip());
+            assertThat(result.exitCode()).as(result.combined()).isZero();
+            assertThat(result.out())
+                    .contains(" 0 older than the required version")
+                    .doesNotContain(" 0.0 % of them");
+            CommandOutput verdict = fleet.runCommand("verify", "--wait", "120", "--ledger", ledger);
+            System.out.println("MEMBER: " + verdict.combined().strip());
+            assertThat(verdict.exitCode()).as(verdict.combined()).isZero();
+            assertThat(verdict.out())
+                    .contains(
+                            " 0 lost, ",
+                            " 0 with two members; ",
+                            "all settled; 0 stale in derived stores; longest gap: group members")
+                    .doesNotStartWith("0 bindings acknowledged");
+            assertThat(get(fleet, "/members?platform=p1")).contains("\"platform\":\"p1\"");
+            assertThat(get(fleet, "/members?platform=")).contains("must be ?platform=PLATFORM");
+            assertThat(get(fleet, "/metrics"))
+                    .contains("member_request_duration_seconds_count{route=\"PUT members/5\"");
+            verifyIdempotencyKeyIsSingleUse(fleet);
+            verifyCorruptionIsDetected(fleet, ledger);
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private static void verifyIdempotencyKeyIsSingleUse(MemberFleet fleet) throws Exception {
+        String first = newMember(fleet, "it-member-1");
+        String second = newMember(fleet, "it-member-2");
+        assertThat(request(fleet, "PUT", "/members/" + first + "/accounts/it/anna", "it-key-1"))
+                .contains("\"version\":2");
+        assertThat(request(fleet, "PUT", "/members/" + second + "/accounts/it/anna", "it-key-1"))
+                .contains("was already used");
+        assertThat(request(fleet, "PUT", "/members/" + first + "/accounts/other/berta", "it-key-1"))
+                .contains("was already used");
+        assertThat(get(fleet, "/accounts/it/anna")).contains(first);
+        assertThat(get(fleet, "/accounts/other/berta")).contains("no member has");
+    }
+
+    private static String newMember(MemberFleet fleet, String key) throws Exception {
+        String response = request(fleet, "POST", "/members", key);
+        assertThat(response).matches("\\{\"member\":\"\\d+\",\"version\":1}");
+        return response.substring(11, response.indexOf('"', 11));
+    }
+
+    private static String request(MemberFleet fleet, String method, String path, String key) throws Exception {
+        return send(HttpRequest.newBuilder(URI.create(fleet.url() + path))
+                .method(method, HttpRequest.BodyPublishers.noBody())
+                .header("Idempotency-Key", key)
+                .build());
+    }
+
+    private static String get(MemberFleet fleet, String path) throws Exception {
+        return send(HttpRequest.newBuilder(URI.create(fleet.url() + path)).build());
+    }
+
+    /** Asks again where a server behind the service was late, as each client must. */
+    private static String send(HttpRequest request) throws Exception {
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        while (true) {
+            HttpResponse<String> response =
+                    HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
+            if (response.statusCode() < 503 || System.nanoTime() - deadline > 0) {
+                return response.body();
+            }
+            LockSupport.parkNanos(100_000_000);
+        }
+    }
+
+    /** The judge must see what is wrong, or it says nothing. */
+    private static void verifyCorruptionIsDetected(MemberFleet fleet, String ledger) throws Exception {
+        SqlServer primary = fleet.primary();
+        int corrupted = 0;
+        for (int i = 0; i < 8; i++) {
+            // The account's shard doesn't know of it, and the copies have that member at the same version without it.
+            primary.executeAsRoot(
+                    "INSERT INTO member_%d.binding (member_id, platform, account, token) SELECT member_id, 'raw', 'a%d', 'raw' FROM member_%d.member LIMIT 1"
+                            .formatted(i, i, i));
+            // A shard may have no member.
+            corrupted += Integer.parseInt(
+                    primary.queryAsRoot("SELECT COUNT(*) FROM member_" + i + ".binding WHERE platform='raw'"));
+        }
+        CommandOutput verdict = fleet.runCommand("verify", "--wait", "0", "--ledger", ledger);
+        assertThat(verdict.exitCode()).as(verdict.combined()).isEqualTo(1);
+        assertThat(verdict.out())
+                .contains(" " + corrupted + " accounts not settled")
+                .doesNotContain(" 0 stale in derived stores");
+        assertThat(fleet.runCommand("audit", "--repair", "--wait", "0").out())
+                .contains(corrupted + " accounts found, 0 unresolved");
+    }
+}

@@ -1,0 +1,490 @@
+package org.haarbiter.system.member;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.URI;
+import java.net.URLEncoder;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.member.MemberMain;
+import org.haarbiter.member.api.MemberServer;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.Bindings;
+import org.haarbiter.member.core.Bindings.BindResponse;
+import org.haarbiter.member.core.Bindings.Result;
+import org.haarbiter.member.core.Bindings.TokenState;
+import org.haarbiter.member.derived.DerivedStores;
+import org.haarbiter.member.jobs.AnomalyReport;
+import org.haarbiter.member.jobs.ConsistencyAudit;
+import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
+import org.haarbiter.member.jobs.ConsistencyAudit.Kind;
+import org.haarbiter.member.jobs.CorruptionInjector;
+import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.load.LedgerChecker;
+import org.haarbiter.member.load.LedgerEntry;
+import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.member.store.MemberVersion;
+import org.haarbiter.member.store.ShardStore;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+/** What the transactions of the member service do on a real server: {@code BindingsTest} takes that for granted. */
+@Tag("servers")
+@Tag("gate")
+class MemberShardsIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+    private static final int TIMEOUT_MILLIS = 10_000;
+
+    /** More than the service has threads. */
+    private static final int CONCURRENT_REQUESTS = 500;
+
+    private static final Account ANNA = new Account("wechat", "anna's\\;--");
+    private static final Account BERTA = new Account("wechat", "berta");
+
+    @TempDir
+    private Path workDir = Path.of("");
+
+    private final HttpClient client = HttpClient.newHttpClient();
+    private final List<AutoCloseable> resources = new ArrayList<>();
+
+    private <T extends AutoCloseable> T register(T resource) {
+        resources.add(0, resource);
+        return resource;
+    }
+
+    private SqlServer startPrimary(String host) throws IOException, SQLException {
+        ReplicatedGroup<SqlServer> group = register(ReplicatedGroup.mysql(
+                Files.createDirectory(workDir.resolve(host)), List.of(new HostPort(host, 24_316))));
+        group.enableWritesManually();
+        group.primary()
+                .executeAsRoot(
+                        "CREATE USER 'member'@'%' IDENTIFIED BY 'x'", "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
+        return group.primary();
+    }
+
+    private Path settings(String groups) throws IOException {
+        Path credentials = workDir.resolve("member-credentials.yaml");
+        Files.deleteIfExists(credentials);
+        Files.createFile(
+                credentials, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.writeString(credentials, "user: member\npassword: x\n");
+        return Files.writeString(workDir.resolve("member.yaml"), """
+                listen: "127.0.0.1:18080"
+                credentials-file: member-credentials.yaml
+                retry-timeout-millis: %d
+                site: north
+                caches:
+                  north: {sentinels: ["127.0.0.1:9"], group: cache, credentials-file: member-credentials.yaml}
+                groups:
+                %s""".formatted(TIMEOUT_MILLIS, groups));
+    }
+
+    /** All schemas of the one server. */
+    private MemberSettings createAllSchemas(SqlServer primary) throws IOException {
+        Path file = settings("  a: {writes: %s, port: %d, buckets: 0-4095, schemas: 4}\n"
+                .formatted(primary.address().host(), primary.address().port()));
+        MemberSettings settings = MemberSettings.read(file);
+        // No broker is there, and none is needed.
+        Files.writeString(file, "stream: {name-servers: [\"127.0.0.1:9\"]}\n", StandardOpenOption.APPEND);
+        assertThat(MemberMain.execute("--config", file.toString(), "schema", "--stream", "local"))
+                .isZero();
+        return settings;
+    }
+
+    @Test
+    void eachRequestHasSpecifiedOutcome() throws Exception {
+        SqlServer primary = startPrimary("127.0.212.1");
+        MemberSettings settings = createAllSchemas(primary);
+        ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
+        Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
+        assertThat(List.of(
+                        shards.members().create(1, "m1"),
+                        shards.members().create(1, "m1"),
+                        shards.members().create(1, "m2")))
+                .containsExactly(1L, 1L, 0L);
+        assertThat(shards.members().create(2, "m2")).isEqualTo(1);
+
+        assertThat(bindings.bind(1, ANNA, "key-a")).isEqualTo(new BindResponse(Result.BOUND, 2));
+        assertThat(bindings.bind(1, ANNA, "key-a")).isEqualTo(new BindResponse(Result.BOUND, 2));
+        assertThat(bindings.bind(2, ANNA, "key-b").result()).isEqualTo(Result.HELD);
+        assertThat(bindings.bind(1, new Account("other", "anna"), "key-a").result())
+                .isEqualTo(Result.VOID);
+        assertThat(bindings.bind(1, BERTA, "key-c").result()).isEqualTo(Result.PLATFORM_TAKEN);
+        assertThat(bindings.memberOf(ANNA)).isEqualTo(1);
+        // Nothing was left of what was refused.
+        assertThat(bindings.bind(2, BERTA, "key-d")).isEqualTo(new BindResponse(Result.BOUND, 2));
+
+        Account earlyAccount = new Account("other", "carla");
+        assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.NO_MEMBER);
+        assertThat(shards.members().create(3, "m3")).isEqualTo(1);
+        assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.VOID);
+        assertThat(shards.bindings().resolveToken(3, earlyAccount, "key-f")).isEqualTo(TokenState.USED);
+        assertThat(bindings.bind(3, earlyAccount, "key-f").result()).isEqualTo(Result.VOID);
+        assertThat(bindings.bind(3, earlyAccount, "key-g")).isEqualTo(new BindResponse(Result.BOUND, 2));
+        assertThat(shards.bindings().resolveToken(3, earlyAccount, "key-g")).isEqualTo(TokenState.BOUND);
+
+        assertThat(bindings.unbind(1, ANNA, "off")).isEqualTo(new BindResponse(Result.FREE, 3));
+        assertThat(bindings.unbind(1, ANNA, "off")).isEqualTo(new BindResponse(Result.FREE, 3));
+        assertThat(bindings.bind(1, ANNA, "key-a").result()).isEqualTo(Result.VOID);
+        assertThat(bindings.bind(2, new Account("third", "anna"), "key-h"))
+                .isEqualTo(new BindResponse(Result.BOUND, 3));
+        for (long member = 1; member <= 3; member++) {
+            long version = member == 3 ? 2 : 3;
+            assertThat(shards.outbox().pending(settings.shards().ofMember(member), "cache-north", -1, 10))
+                    .contains(new MemberVersion(member, version));
+        }
+        Path plainFile = workDir.resolve("plain.yaml");
+        Files.writeString(
+                plainFile,
+                Files.readString(workDir.resolve("member.yaml"))
+                        .replace(":18080", ":18083")
+                        .replaceAll("(?m)^(site|caches|  north|stream):.*\\n", ""));
+        MemberSettings withoutStores = MemberSettings.read(plainFile);
+        verifyCheckerDetectsViolations(
+                withoutStores,
+                shards,
+                new ConsistencyAudit(withoutStores, shards, bindings, register(new DerivedStores(withoutStores))));
+        verifyAuditFindsCorruption(settings, shards, bindings);
+        verifyAnomalyReport(settings, shards, bindings);
+        verifyRecoveredGroupIsUsedAgain(withoutStores, primary);
+        verifyBucketChangeIsRejected(primary);
+    }
+
+    private void verifyAnomalyReport(MemberSettings settings, ShardStore shards, Bindings bindings) throws Exception {
+        AnomalyReport report = new AnomalyReport(settings, shards);
+        Account reusedAccount = new Account("wanders", "dora");
+        for (long member = 100; member <= 102; member++) {
+            assertThat(shards.members().create(member, "m" + member)).isEqualTo(1);
+            assertThat(bindings.bind(member, reusedAccount, "on-" + member).result())
+                    .isEqualTo(Result.BOUND);
+            assertThat(bindings.unbind(member, reusedAccount, "off-" + member).result())
+                    .isEqualTo(Result.FREE);
+        }
+        // Member 100 has as many as are usual, 101 one more.
+        for (int i = 0; i < 21; i++) {
+            assertThat(bindings.bind(i < 10 ? 100 : 101, new Account("many" + i, "a"), "many-" + i)
+                            .result())
+                    .isEqualTo(Result.BOUND);
+        }
+        await("the former members are written down", () -> report.find().size() == 2);
+        assertThat(report.find())
+                .extracting(AnomalyReport.Anomaly::message)
+                .containsExactlyInAnyOrder(
+                        "3 members have unbound wanders:dora within 30 days", "member 101 has more than 10 accounts");
+        shards.executeUnchecked(
+                settings.shards().ofAccount(reusedAccount),
+                "UPDATE {}.former_member SET at=at - INTERVAL 31 DAY WHERE member_id=100");
+        assertThat(report.find())
+                .extracting(AnomalyReport.Anomaly::kind)
+                .containsExactly(AnomalyReport.Kind.TOO_MANY_ACCOUNTS);
+        report.record(report.find());
+
+        assertThat(shards.bindings().reserve(reusedAccount, 102, "dies").settled())
+                .isFalse();
+        assertThat(report.find()).hasSize(1);
+        shards.executeUnchecked(
+                settings.shards().ofAccount(reusedAccount),
+                "UPDATE {}.owner SET reserved_at=reserved_at - INTERVAL 61 MINUTE WHERE token='dies'");
+        assertThat(report.find())
+                .extracting(AnomalyReport.Anomaly::kind)
+                .contains(AnomalyReport.Kind.STALE_RESERVATION);
+    }
+
+    private void verifyAuditFindsCorruption(MemberSettings settings, ShardStore shards, Bindings bindings)
+            throws Exception {
+        DerivedStores stores = register(new DerivedStores(settings));
+        ConsistencyAudit audit = new ConsistencyAudit(settings, shards, bindings, stores);
+        assertThat(audit.run()).isEmpty();
+        for (CorruptionInjector.Kind corruption : List.of(
+                CorruptionInjector.Kind.MISSING_OWNER,
+                CorruptionInjector.Kind.ORPHANED_OWNER,
+                CorruptionInjector.Kind.DUPLICATE_BINDING)) {
+            String injected = new CorruptionInjector(settings, shards, stores).inject(corruption);
+            List<Finding> found = audit.run();
+            assertThat(found).as(injected).hasSize(1);
+            Finding finding = found.get(0);
+            assertThat(audit.persists(finding)).as(injected).isTrue();
+            assertThat(audit.repair(finding)).as(injected).isEqualTo(finding.kind() != Kind.DUPLICATE_BINDING);
+            assertThat(audit.persists(finding)).as(injected).isEqualTo(finding.kind() == Kind.DUPLICATE_BINDING);
+        }
+        Finding duplicate = audit.run().get(0);
+        URI account = serve(settings, shards)
+                .resolve("/accounts/" + duplicate.account().platform() + "/"
+                        + URLEncoder.encode(duplicate.account().name(), StandardCharsets.UTF_8));
+        audit.unlockAllExcept(audit.run());
+        assertThat(get(account)).contains(" is locked: ");
+        // Where the one gives it up whom the account's shard names, it is the other one's, and nobody else's.
+        long owner = Objects.requireNonNull(shards.bindings().owner(duplicate.account()))
+                .member();
+        assertThat(bindings.unbind(owner, duplicate.account(), "gives-up").result())
+                .isEqualTo(Result.FREE);
+        assertThat(bindings.bind(1, duplicate.account(), "third").result()).isEqualTo(Result.HELD);
+        assertThat(get(account)).contains(" is locked: ");
+        List<Finding> found = audit.run();
+        audit.unlockAllExcept(found);
+        for (Finding finding : found) {
+            assertThat(audit.repair(finding)).isTrue();
+        }
+        assertThat(get(account)).contains(Long.toString(duplicate.member()));
+        assertThat(audit.run()).isEmpty();
+    }
+
+    /** Each ledger claims one thing that isn't so. Member 1 has no account, at version 3; member 2 has {@link #BERTA}. */
+    private static void verifyCheckerDetectsViolations(
+            MemberSettings settings, ShardStore shards, ConsistencyAudit audit) throws Exception {
+        LedgerEntry valid = ledgerEntry(0, true, 2, BERTA, "ok", 2);
+        Map<List<LedgerEntry>, String> ledgers = Map.of(
+                List.of(valid),
+                "",
+                List.of(ledgerEntry(0, true, 1, ANNA, "rejected", 0)),
+                "0 bindings acknowledged",
+                List.of(ledgerEntry(0, true, 1, ANNA, "ok", 2)),
+                " 1 lost",
+                List.of(valid, ledgerEntry(10, false, 2, BERTA, "ok", 3)),
+                " 1 resurrected",
+                List.of(ledgerEntry(0, true, 2, BERTA, "rejected", 0)),
+                " 1 rejected but bound",
+                List.of(ledgerEntry(0, true, 2, BERTA, "ok", 9)),
+                " 1 members with a version regression",
+                List.of(ledgerEntry(0, true, 1, ANNA, "ok", 3), ledgerEntry(10, false, 1, ANNA, "ok", 2)),
+                " 1 members with a version regression",
+                // Two were lost, and their removal found nothing to do.
+                List.of(
+                        ledgerEntry(0, true, 1, ANNA, "ok", 2),
+                        ledgerEntry(10, false, 1, ANNA, "ok", 3),
+                        ledgerEntry(20, true, 1, BERTA, "ok", 3),
+                        ledgerEntry(30, false, 1, BERTA, "ok", 3)),
+                " 1 members with a version regression");
+        for (Map.Entry<List<LedgerEntry>, String> ledger : ledgers.entrySet()) {
+            LedgerChecker verdict =
+                    LedgerChecker.check(ledger.getKey(), settings.shards(), shards, audit, Duration.ZERO);
+            assertThat(verdict.passed())
+                    .as("%s: %s", ledger.getKey(), verdict)
+                    .isEqualTo(ledger.getValue().isEmpty());
+            assertThat(verdict.toString()).contains(ledger.getValue());
+        }
+    }
+
+    private static LedgerEntry ledgerEntry(
+            long millis, boolean bind, long member, Account account, String outcome, long version) {
+        return new LedgerEntry(
+                millis, millis, bind, member, account.platform(), account.name(), "key", outcome, version);
+    }
+
+    /** They would move most keys to where nothing is known of them. */
+    private void verifyBucketChangeIsRejected(SqlServer primary) throws Exception {
+        Path file = settings("  a: {writes: %s, port: %d, buckets: 0-4095, schemas: 8}\n"
+                .formatted(primary.address().host(), primary.address().port()));
+        assertThat(MemberMain.execute("--config", file.toString(), "schema")).isEqualTo(CommandLine.ExitCode.USAGE);
+        assertThat(primary.queryAsRoot("SHOW DATABASES LIKE 'member_7'")).isEmpty();
+        MemberSettings other = MemberSettings.read(file);
+        assertThatThrownBy(() -> register(new ShardStore(other, TIMEOUT_MILLIS))
+                        .check(other.shards().shards().get(0)))
+                .hasMessageContaining("buckets 0-511 in the settings (must be buckets 0-1023");
+    }
+
+    /** Nobody waits for a group that is known to be away, so the service itself must find out when it is back. */
+    private void verifyRecoveredGroupIsUsedAgain(MemberSettings settings, SqlServer primary) throws Exception {
+        URI url = serve(settings, register(new ShardStore(settings, 1_000)));
+        primary.freeze();
+        assertThat(status(url, 1).join()).isEqualTo(503);
+        primary.thaw();
+        await("the group is back", () -> status(url, 1).join() == 200);
+    }
+
+    /** The cache of these settings is down all the time. */
+    @Test
+    void anotherProcessFinishesAuditAfterCrash() throws Exception {
+        SqlServer primary = startPrimary("127.0.212.1");
+        MemberSettings settings = createAllSchemas(primary);
+        ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
+        Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
+        assertThat(shards.members().create(1, "m1")).isEqualTo(1);
+        assertThat(bindings.bind(1, BERTA, "key-a").result()).isEqualTo(Result.BOUND);
+        shards.executeUnchecked(settings.shards().ofAccount(BERTA), "DELETE FROM {}.owner");
+
+        ChildProcess first = startService(18_081);
+        // It looks a second time after 15 s, before it mends anything.
+        await(
+                "the first one audits",
+                () -> primary.queryAsRoot("SELECT COUNT(*) FROM member_0.job WHERE picked")
+                        .equals("1"));
+        ChildProcess second = startService(18_082);
+        first.kill9();
+        first.awaitExit(TIMEOUT);
+        assertThat(bindings.memberOf(BERTA)).isNull();
+        await(
+                "the second one mends it",
+                () -> !primary.queryAsRoot(
+                                "SELECT COUNT(*) FROM member_0.finding WHERE kind='missing-owner' AND repaired")
+                        .equals("0"));
+        assertThat(bindings.memberOf(BERTA)).isEqualTo(1);
+        assertThat(second.isAlive()).isTrue();
+    }
+
+    private ChildProcess startService(int port) throws IOException {
+        Path file = Files.writeString(
+                workDir.resolve(port + ".yaml"),
+                Files.readString(workDir.resolve("member.yaml")).replace(":18080", ":" + port));
+        ChildProcess service = register(new ChildProcess(
+                "member-" + port,
+                Host.local(),
+                List.of(TestCluster.launcher("member"), "--config", file.toString(), "--stream", "local", "serve"),
+                workDir.resolve(port + ".log")));
+        service.start();
+        return service;
+    }
+
+    private static void await(String description, Callable<Boolean> condition) throws Exception {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!condition.call()) {
+            assertThat(System.nanoTime() - deadline).as(description).isNegative();
+            LockSupport.parkNanos(100_000_000);
+        }
+    }
+
+    /** The service's threads, connections and turns are for all groups. */
+    @Test
+    void unresponsiveGroupDoesNotSlowOtherGroups() throws Exception {
+        SqlServer primary = startPrimary("127.0.212.1");
+        assertThat(createAllSchemas(primary).groups()).hasSize(1);
+        try (ServerSocket blackHole = new ServerSocket(0, 500, InetAddress.getLoopbackAddress())) {
+            MemberSettings settings = MemberSettings.read(settings(
+                    """
+                      a: {writes: %s, port: %d, buckets: 0-2047, schemas: 2}
+                      b: {writes: 127.0.0.1, port: %d, buckets: 2048-4095}
+                    """.formatted(primary.address().host(), primary.address().port(), blackHole.getLocalPort())));
+            ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
+            URI url = serve(settings, shards);
+            long healthyMember = nextMemberOf(settings, "a", 1);
+            assertThat(shards.members().create(healthyMember, "m")).isEqualTo(1);
+            assertThat(status(url, healthyMember).join()).isEqualTo(200);
+            List<CompletableFuture<Integer>> stalledRequests = new ArrayList<>();
+            long stalledMember = 0;
+            for (int i = 0; i < CONCURRENT_REQUESTS; i++) {
+                stalledMember = nextMemberOf(settings, "b", stalledMember + 1);
+                stalledRequests.add(status(url, stalledMember));
+            }
+            List<Long> latencies = new ArrayList<>();
+            while (!stalledRequests.stream().allMatch(CompletableFuture::isDone)) {
+                long start = System.nanoTime();
+                assertThat(status(url, healthyMember).join()).isEqualTo(200);
+                latencies.add(System.nanoTime() - start);
+                LockSupport.parkNanos(30_000_000);
+            }
+            assertThat(stalledRequests).allMatch(request -> request.join() == 503);
+            // Java and the machine may stop now and then, but where threads are missing each request waits.
+            latencies.sort(null);
+            assertThat(Duration.ofNanos(latencies.get(latencies.size() / 2)))
+                    .isLessThan(Duration.ofMillis(TIMEOUT_MILLIS / 10));
+        }
+    }
+
+    /** A server that replicates nothing stands for a replica that lags. */
+    @Test
+    void readsLocalReplicaUnlessItLacksRequestedVersion() throws Exception {
+        SqlServer primary = startPrimary("127.0.212.1");
+        SqlServer replica = startPrimary("127.0.212.2");
+        for (SqlServer server : List.of(primary, replica)) {
+            assertThat(register(new ShardStore(createAllSchemas(server), TIMEOUT_MILLIS))
+                            .members()
+                            .create(1, "m1"))
+                    .isEqualTo(1);
+        }
+        MemberSettings settings =
+                MemberSettings.read(settings("  a: {writes: %s, reads: %s, port: %d, buckets: 0-4095, schemas: 4}\n"
+                        .formatted(
+                                primary.address().host(),
+                                replica.address().host(),
+                                primary.address().port())));
+        ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
+        URI url = serve(settings, shards);
+        assertThat(new Bindings(shards.bindings(), MemberServer::logUnfinished)
+                        .bind(1, BERTA, "key-a")
+                        .version())
+                .isEqualTo(2);
+        assertThat(shards.members().create(2, "m2")).isEqualTo(1);
+
+        // The first connection may be late on a busy machine; the primary answers then.
+        await("the replica answers with its version", () -> read(url, 1, 1).matches("replica .*\"version\":1,.*"));
+        assertThat(read(url, 1, 2)).startsWith("shard").contains("berta");
+        assertThat(read(url, 2, 1)).startsWith("shard").contains("\"version\":1");
+        replica.freeze();
+        assertThat(read(url, 1, 1)).startsWith("shard").contains("berta");
+    }
+
+    /** Returns where members are asked for. */
+    private URI serve(MemberSettings settings, ShardStore shards) throws IOException {
+        DerivedStores stores = register(new DerivedStores(settings));
+        Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
+        OutboxRelay relay = register(new OutboxRelay(settings, shards, bindings, stores, null));
+        MemberServer server = register(new MemberServer(settings, shards, bindings, stores, relay));
+        return URI.create("http://" + server.address() + "/members/");
+    }
+
+    private String get(URI uri) throws IOException, InterruptedException {
+        return client.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString())
+                .body();
+    }
+
+    /** Who has answered, and what. */
+    private String read(URI url, long member, long minVersion) throws IOException, InterruptedException {
+        HttpResponse<String> response = client.send(
+                HttpRequest.newBuilder(url.resolve(Long.toString(member)))
+                        .header("Min-Version", Long.toString(minVersion))
+                        .build(),
+                HttpResponse.BodyHandlers.ofString());
+        return response.headers().firstValue("Source").orElse("") + " " + response.body();
+    }
+
+    private static long nextMemberOf(MemberSettings settings, String group, long from) {
+        long member = from;
+        while (!settings.shards().ofMember(member).group().equals(group)) {
+            member++;
+        }
+        return member;
+    }
+
+    private CompletableFuture<Integer> status(URI url, long member) {
+        return client.sendAsync(
+                        HttpRequest.newBuilder(url.resolve(Long.toString(member)))
+                                .build(),
+                        HttpResponse.BodyHandlers.discarding())
+                .thenApply(HttpResponse::statusCode);
+    }
+
+    @AfterEach
+    void closeResources() throws Exception {
+        for (AutoCloseable resource : resources) {
+            resource.close();
+        }
+    }
+}

@@ -1,0 +1,484 @@
+package org.haarbiter.system.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.MessageDigest;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.daemon.AgentNode;
+import org.haarbiter.agent.daemon.WatchdogReporter;
+import org.haarbiter.agent.engine.memory.MemoryEngine;
+import org.haarbiter.agent.engine.memory.MemoryFleet;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsReader;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.tls.TestCa;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.master.admin.AccessRole;
+import org.haarbiter.master.admin.AdminServer;
+import org.haarbiter.testkit.cluster.LoopbackMasters;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.openqa.selenium.By;
+import org.openqa.selenium.Keys;
+
+/**
+ * Every act of the console in a real browser, as viewer, operator and admin. Masters are processes with TLS and tokens, reached by one name;
+ * agents are real, and their servers are in memory.
+ */
+@Tag("servers")
+class ConsoleCommandsIT {
+    private static final String HOST_NAME = "console.test";
+    private static final String ADDRESS = "https://" + HOST_NAME + ":" + LoopbackMasters.ADMIN_PORT;
+    private static final String GROUP_PAGE = "/groups/orders";
+    private static final List<String> SITES = List.of("north", "south", "west");
+    private static final Duration CERT_VALIDITY = Duration.ofDays(100);
+    private static final Timing TIMING = new Timing(250, 3_000, 10_000, 500, 10, 250, 1_500, 2, 1_000);
+
+    private final Map<String, MemoryServer> servers = new TreeMap<>();
+    private final Map<String, AgentNode> agents = new TreeMap<>();
+    private final Map<String, AgentFactory> agentFactories = new TreeMap<>();
+    private final Set<String> executedCommands = new TreeSet<>();
+    private final Browser browser = new Browser("MAP " + HOST_NAME + " " + LoopbackMasters.host(3));
+
+    @Test
+    void eachRoleCanRunOnlyItsCommands() throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-console-acts-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        TestCa ca = new TestCa(workDir, "ours");
+        try (browser;
+                LoopbackMasters masters = new LoopbackMasters(workDir, 3);
+                ServerSocket web = new ServerSocket(0, 10_000, InetAddress.getLoopbackAddress())) {
+            startMasters(masters, ca, workDir);
+            startGroup("orders", 1, masters, ca, workDir);
+            startGroup("old", 2, masters, ca, workDir);
+            browser.openWhenReady(ADDRESS + "/console/");
+            logIn(AccessRole.ADMIN);
+            browser.await("h1", "All 2 groups take writes");
+            assertThat(browser.consoleErrors()).allMatch(message -> message.contains("401"));
+            runAdminSetupCommands(web.getLocalPort());
+            logIn(AccessRole.OPERATOR);
+            runGroupCommands();
+            runSiteAndDnsCommands();
+            logIn(AccessRole.ADMIN);
+            runAdminRemovalCommands();
+            assertThat(browser.consoleErrors())
+                    .as("the browser's console")
+                    .allMatch(message -> message.matches(".*/v1/masters/m. .* 404 .*"));
+            List<?> offeredCommands = (List<?>) Objects.requireNonNull(
+                    browser.run("return import('/console/acts.js').then(all => Object.keys(all.ACTS))"));
+            assertThat(executedCommands)
+                    .containsExactlyInAnyOrderElementsOf(
+                            offeredCommands.stream().map(String::valueOf).toList());
+        } finally {
+            agents.values().forEach(AgentNode::close);
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private void startMasters(LoopbackMasters masters, TestCa ca, Path workDir) throws Exception {
+        StringBuilder tokens = new StringBuilder();
+        for (AccessRole role : AccessRole.values()) {
+            byte[] hash =
+                    MessageDigest.getInstance("SHA-256").digest(token(role).getBytes(StandardCharsets.UTF_8));
+            tokens.append("the-" + role.label() + " " + role.label() + " "
+                    + HexFormat.of().formatHex(hash) + "\n");
+        }
+        Path file = Files.setPosixFilePermissions(
+                Files.writeString(workDir.resolve("tokens"), tokens), PosixFilePermissions.fromString("rw-------"));
+        for (int i = 1; i <= 3; i++) {
+            TlsSettings tls = ca.issue(
+                    "m" + i,
+                    "EC",
+                    "ip:" + LoopbackMasters.host(i) + ",uri:ha-arbiter://" + LoopbackMasters.CLUSTER + "/master/m" + i,
+                    CERT_VALIDITY);
+            masters.start(i, """
+        timing: {profile: normal, heartbeat-timeout-millis: 3000, lease-millis: 10000}
+        adoption-delay-millis: 1000
+        %s
+        access: {tokens-file: %s}
+        console: {address: "%s", links: {Runbook: "https://wiki.test/{group}"}}
+        """.formatted(yaml(tls), file, ADDRESS));
+        }
+    }
+
+    private static String yaml(TlsSettings tls) throws IOException {
+        return "tls: {certificate: %s, key: %s, ca: %s, revoked-serials-file: %s}"
+                .formatted(
+                        tls.certificate(),
+                        tls.key(),
+                        tls.ca(),
+                        Files.writeString(tls.ca().resolveSibling("revoked-serials"), ""));
+    }
+
+    private static String token(AccessRole role) {
+        return role.label().repeat(8);
+    }
+
+    private void startGroup(String group, int number, LoopbackMasters masters, TestCa ca, Path workDir)
+            throws Exception {
+        MemoryFleet fleet = new MemoryFleet();
+        for (String site : SITES) {
+            String name = group + "-" + site;
+            String host = "127.8.3." + (10 * number + SITES.indexOf(site));
+            MemoryServer server = fleet.add(new HostPort(host, 3306));
+            if (!site.equals("north")) {
+                server.configureSource(server(group + "-north").address());
+            }
+            servers.put(name, server);
+            TlsSettings certificate = ca.issue(
+                    name,
+                    "EC",
+                    "ip:" + host + ",uri:ha-arbiter://" + LoopbackMasters.CLUSTER + "/agent/" + group + "/" + name,
+                    CERT_VALIDITY);
+            Path file = Files.writeString(workDir.resolve(name + ".yaml"), yaml(certificate));
+            TlsSettings tls = SettingsReader.file(file)
+                    .read(root -> Objects.requireNonNull(TlsSettings.readForArbiter(root.section("tls"), null)));
+            TlsContext tlsContext = TlsContext.load(tls);
+            AgentFactory factory = port -> new AgentNode(
+                    new MemberIdentity(group, name, site, new HostPort(host, port), new HostPort(host, 17_401), true),
+                    new MemoryEngine(fleet, server),
+                    TIMING,
+                    0,
+                    workDir.resolve(name),
+                    masters.addresses(LoopbackMasters.AGENT_PORT),
+                    tlsContext,
+                    WatchdogReporter.none());
+            agentFactories.put(name, factory);
+            agents.put(name, factory.start(server.address().port()));
+        }
+    }
+
+    private interface AgentFactory {
+        /** Starts an agent that reports this port for its server. */
+        AgentNode start(int port) throws IOException;
+    }
+
+    private MemoryServer server(String name) {
+        return Objects.requireNonNull(servers.get(name), name);
+    }
+
+    private void runAdminSetupCommands(int port) {
+        navigate(GROUP_PAGE);
+        runCommand("set-policy", "", "drills", "kill");
+        runCommand("set-traffic-class", "", "name", "reports");
+        navigate("/dns");
+        runCommand("set-records", "", "name", "www", "lines", "192.0.2.7");
+        browser.await("main", "192.0.2.7");
+        navigate("/endpoints");
+        runCommand("set-endpoints", "", "name", "web", "json", """
+        {"ttlSeconds":5,"mode":"all","minHealthy":0,"loads":{},"check":{"kind":"tcp","port":%d,"path":"","host":"","expectedStatus":0,\
+        "expectedBody":"","verifyCertificate":false,"intervalMillis":2000,"timeoutMillis":1500,"rise":1,"fall":3},"endpoints":{\
+        "a":{"address":"127.0.0.1","site":"","weight":1,"order":0,"capacity":0},"b":{"address":"127.0.0.2","site":"","weight":1,"order":0,"capacity":0}}}""".formatted(port));
+        browser.await("main", "127.0.0.2");
+        for (String view : Browser.VIEWS) {
+            browser.openView(view);
+            browser.assertUsable(view);
+        }
+        for (AccessRole role : List.of(AccessRole.VIEWER, AccessRole.OPERATOR)) {
+            logIn(role);
+            verifyCommandsAboveRoleAreDisabledAndDenied(role);
+        }
+    }
+
+    /** Who takes the grey off a button gets no further: the masters decide. */
+    private void verifyCommandsAboveRoleAreDisabledAndDenied(AccessRole role) {
+        for (String path : List.of(GROUP_PAGE, "/sites/north", "/dns", "/endpoints", "/masters", "/")) {
+            navigate(path);
+            browser.await("buttons", () -> !browser.text("[data-act]").isEmpty());
+            List<?> buttons = (List<?>)
+                    Objects.requireNonNull(
+                            browser.run(
+                                    "return [...document.querySelectorAll('[data-act]')].map(each => [each.dataset.act, each.disabled, each.textContent])"));
+            for (Object element : buttons) {
+                List<?> button = (List<?>) element;
+                AccessRole requiredRole =
+                        Objects.requireNonNull(AdminServer.requiredRoles().get(String.valueOf(button.get(0))));
+                if (requiredRole.compareTo(role) > 0) {
+                    assertThat(button.get(1))
+                            .as("%s is grey for %s", button, role)
+                            .isEqualTo(true);
+                    assertThat(String.valueOf(button.get(2))).contains("needs " + requiredRole.label());
+                } else {
+                    assertThat(String.valueOf(button.get(2))).doesNotContain("needs");
+                }
+            }
+        }
+        AdminServer.requiredRoles().forEach((action, requiredRole) -> {
+            if (requiredRole.compareTo(role) > 0) {
+                assertThat(browser.run(
+                                "return import('/console/answers.js').then(its => its.request('/v1/commands', {command: arguments[0]})).then(answer => answer.status)",
+                                action))
+                        .as("%s as %s", action, role)
+                        .isEqualTo(403L);
+            }
+        });
+    }
+
+    private void runGroupCommands() {
+        navigate(GROUP_PAGE);
+        browser.assertUsable("a group");
+        assertThat(browser.run("return document.querySelector('a.out').href")).isEqualTo("https://wiki.test/orders");
+        runCommand("pause", "");
+        runCommand("resume", "");
+        runCommand("switchover", "", "at", "");
+        browser.click("[data-act=cancel-switchover]");
+        confirm("cancel-switchover");
+        runCommand("start-downtime", "orders-west");
+        runCommand("end-downtime", "orders-west");
+        runCommand("fence", "orders-west");
+        browser.await("main td", "fenced");
+        runCommand("rebuild", "orders-west");
+        runCommand("unfence", "orders-west");
+        awaitHealthy();
+        runCommand("promote", "orders-south");
+        browser.await(".member.primary", "orders-south");
+        awaitHealthy();
+        runCommand("drill", "");
+        browser.await("h1", "epoch 3");
+        awaitHealthy();
+        verifyConcurrentSwitchInvalidatesDialog();
+        verifyDataLossConfirmationIsDelayed();
+        verifyKilledPrimaryIsReported();
+    }
+
+    private void verifyConcurrentSwitchInvalidatesDialog() {
+        browser.click("[data-act=failover]");
+        browser.type("#reason", "it hangs");
+        browser.await(".dialog", "Would be lost");
+        assertThat(browser.isEnabled(".go")).as("before the name is typed").isFalse();
+        browser.type("#typed", "orders");
+        browser.await("the button", () -> browser.isEnabled(".go"));
+        browser.assertUsable("a dialog");
+        assertThat(submitViaApi("{command: 'fence', group: 'orders', member: 'orders-west', expectedEpoch: 2}"))
+                .contains("the plan was made at epoch 2");
+        browser.await(
+                "another's switch",
+                () -> submitViaApi("{command: 'switchover', group: 'orders'}").contains("started"));
+        browser.await(".dialog", "The group has switched since you opened this");
+        assertThat(browser.isEnabled(".go")).isFalse();
+        browser.press(Keys.ESCAPE);
+        awaitHealthy();
+    }
+
+    /** An act beside the dialog, as another operator's would be. Its plan is asked first, since a refusal would stand in the browser's console. */
+    private String submitViaApi(String commandJson) {
+        return String.valueOf(browser.run("""
+        const act = {...%s, actor: 'another', reason: 'meanwhile'};
+        return import('/console/answers.js').then(async its => {
+          const plan = await (await its.request('/v1/plans', act)).json();
+          return plan.accepted ? (await (await its.request('/v1/commands', act)).json()).message : plan.message;
+        })""".formatted(commandJson)));
+    }
+
+    private void verifyDataLossConfirmationIsDelayed() {
+        browser.click("[data-act=failover]");
+        browser.await(".loss", "lacked 0 transactions");
+        long start = System.nanoTime();
+        browser.click("#loss");
+        browser.await(".terminal", "--accept-data-loss");
+        browser.type("#reason", "a test");
+        browser.type("#typed", "orders");
+        browser.await("the button", () -> browser.isEnabled(".go"));
+        assertThat(System.nanoTime() - start).isGreaterThanOrEqualTo(3_000_000_000L);
+        confirm("failover");
+        browser.await("h1", "epoch 5");
+        awaitHealthy();
+    }
+
+    private void verifyKilledPrimaryIsReported() {
+        String primary = browser.text("tr:has(td:nth-child(3)):not(:has(.more)) td:first-child")
+                .lines()
+                .findFirst()
+                .orElseThrow()
+                .strip();
+        runCommand("drill-kill", "");
+        browser.await("h1", "epoch 6");
+        server(primary).restart();
+        awaitHealthy();
+        navigate("/drills");
+        browser.await("main td", "a drill");
+        navigate(GROUP_PAGE);
+        String newPrimary = browser.text("tr:has(td:nth-child(3)):not(:has(.more)) td:first-child")
+                .lines()
+                .findFirst()
+                .orElseThrow()
+                .strip();
+        server(newPrimary).kill();
+        browser.await("h1", "epoch 7");
+        server(newPrimary).restart();
+        navigate(GROUP_PAGE + "/switches/7");
+        browser.await(".summary", "the process of " + newPrimary + " has exited");
+        runCommand("ack", "");
+        runCommand("note", "");
+        browser.await("main td", "the-operator: a test");
+        browser.assertUsable("a switch");
+        assertThat(browser.printedPageCount()).as("sheets of paper").isEqualTo(1);
+        browser.run("navigator.clipboard.writeText = () => Promise.reject(new Error('as without HTTPS'))");
+        assertThat(copyText("Copy as Markdown"))
+                .contains("**orders, switch 7**", "- Seen of " + newPrimary, "| switch-completed |");
+        assertThat(copyText("Copy link")).isEqualTo(ADDRESS + "/console/groups/orders/switches/7");
+        navigate(GROUP_PAGE);
+        awaitHealthy();
+    }
+
+    private String copyText(String button) {
+        browser.click(By.xpath("//button[.='" + button + "']"));
+        browser.await(".by-hand", "Ctrl-C");
+        String text = String.valueOf(browser.run("return document.querySelector('.by-hand textarea').value"));
+        browser.click(".by-hand button");
+        browser.await("it to close", () -> browser.text(".by-hand").isEmpty());
+        return text;
+    }
+
+    private void runSiteAndDnsCommands() {
+        navigate("/sites/north");
+        runCommand("evacuate", "");
+        browser.await("main", "All its groups have left");
+        browser.assertUsable("a site");
+        browser.click("[data-act=stop-evacuation]");
+        awaitCompletion("stop-evacuation");
+        runCommand("failback", "");
+        browser.await(
+                "the groups' return", () -> browser.text("[data-act=failback]").isEmpty());
+        runCommand("evacuate", "");
+        browser.await("main", "All its groups have left");
+        runCommand("end-evacuation", "");
+        navigate("/dns");
+        runCommand("repair-dns", "");
+        navigate("/endpoints");
+        runCommand("drain-endpoint", "b");
+        runCommand("undrain-endpoint", "b");
+        runCommand("override-endpoint", "a");
+        runCommand("clear-endpoint-override", "a");
+    }
+
+    private void runAdminRemovalCommands() throws IOException {
+        navigate("/endpoints");
+        runCommand("remove-endpoints", "");
+        navigate("/dns");
+        runCommand("remove-records", "");
+        navigate(GROUP_PAGE);
+        runCommand("remove-traffic-class", "");
+        navigate("/groups/old");
+        awaitHealthy();
+        Objects.requireNonNull(agents.remove("old-north")).close();
+        agents.put(
+                "old-north",
+                Objects.requireNonNull(agentFactories.get("old-north")).start(3307));
+        runCommand("confirm-addresses", "");
+        browser.await(".topology", ":3307");
+        awaitHealthy();
+        server("old-north").kill();
+        browser.await("main td", "out-of-sync");
+        Objects.requireNonNull(agents.remove("old-north")).close();
+        runCommand("remove-member", "old-north");
+        List.of("old-south", "old-west")
+                .forEach(name -> Objects.requireNonNull(agents.remove(name)).close());
+        runCommand("delete-group", "");
+        browser.await("h1", "old was forgotten");
+        assertThat(browser.consoleErrors()).allMatch(message -> message.matches(".* 40[134] .*"));
+        navigate("/masters");
+        String follower = browser.text("h1").startsWith("m1") ? "m2" : "m1";
+        runCommand("transfer-leader", follower);
+        browser.await("h1", follower + " leads");
+        String other = follower.equals("m1") ? "m2" : "m1";
+        runCommand("remove-master", other);
+        browser.await("two masters", () -> !browser.text(".masters").contains(other));
+        runCommand(
+                "add-master",
+                "",
+                "raft",
+                LoopbackMasters.host(other.equals("m1") ? 1 : 2) + ":" + LoopbackMasters.RAFT_PORT);
+        browser.await(".masters", other);
+    }
+
+    private void logIn(AccessRole role) {
+        if (!browser.text("footer").isEmpty()) {
+            browser.click(By.xpath("//button[.='Log out']"));
+        }
+        browser.type(".login input", token(role) + Keys.ENTER);
+        browser.await("footer", "the-" + role.label());
+    }
+
+    private void navigate(String path) {
+        browser.run(
+                "history.pushState(null, '', arguments[0]); dispatchEvent(new PopStateEvent('popstate')); return new Promise(requestAnimationFrame)",
+                "/console" + path);
+        browser.await(path, () -> !browser.text("main h1").isEmpty());
+    }
+
+    private void awaitHealthy() {
+        browser.await("h1", " is well");
+    }
+
+    /**
+     * Gives an act through its dialog.
+     *
+     * @param row what the button's row of a table begins with; empty for the page's first such button
+     * @param fields ids and values, in turn
+     */
+    private void runCommand(String action, String row, String... fields) {
+        String rowXpath = row.isEmpty() ? "" : "//tr[normalize-space(td[1])='" + row + "']";
+        browser.await(
+                "the button of " + action,
+                () -> Boolean.TRUE.equals(browser.run(
+                        "document.querySelectorAll('.more').forEach(each => each.open = true); return !!document.querySelector(`[data-act=${arguments[0]}]`)",
+                        action)));
+        browser.click(By.xpath(rowXpath + "//button[@data-act='" + action + "']"));
+        for (int i = 0; i < fields.length; i += 2) {
+            if (fields[i].equals("at")) {
+                browser.await(".dialog", "When, in UTC");
+                // What keys make a date depends on the browser's language.
+                browser.run(
+                        "const at = document.getElementById('at'); at.value = new Date(Date.now() + 864e5).toISOString().slice(0, 16); at.dispatchEvent(new Event('input'))");
+            } else {
+                browser.type("#" + fields[i], fields[i + 1]);
+            }
+        }
+        confirm(action);
+    }
+
+    private void confirm(String action) {
+        browser.type("#reason", "a test");
+        browser.await(".terminal", "--reason 'a test'");
+        browser.await("the masters' consent to " + action, () -> {
+            String name = browser.text(".dialog label b");
+            if (!name.isEmpty() && !name.equals(browser.run("return document.getElementById('typed').value"))) {
+                browser.type("#typed", name);
+            }
+            return browser.isEnabled(".go");
+        });
+        browser.click(".go");
+        awaitCompletion(action);
+    }
+
+    private void awaitCompletion(String action) {
+        browser.await(
+                "the answer to " + action,
+                () -> !browser.text(".dialog .summary[role=status]").isEmpty());
+        assertThat(browser.text(".dialog .done"))
+                .as("%s: %s", action, browser.text(".dialog"))
+                .isNotEmpty();
+        browser.press(Keys.ESCAPE);
+        browser.await("the dialog to close", () -> browser.text(".dialog").isEmpty());
+        executedCommands.add(action);
+    }
+}

@@ -1,0 +1,180 @@
+package org.haarbiter.system.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.LoopbackMasters;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.openqa.selenium.By;
+
+/** A real browser looks at a real group through its failover, the death of the leader, and that of all masters. */
+@Tag("servers")
+class ConsoleIT {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int MEMBERS = 3;
+    private static final String FOREIGN_HOST = "evil.test";
+
+    @Test
+    void pageStaysLiveThroughFailoverAndMasterFailures() throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-console-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.REDIS, workDir, false)
+                .withMembers(MEMBERS)
+                .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
+            cluster.recover(TIMEOUT);
+            String leader = "m1";
+            List<String> followers = List.of("m2", "m3");
+            HostPort consoleAddress = cluster.adminAddress(followers.get(0));
+            try (Browser browser = new Browser("MAP " + FOREIGN_HOST + " " + consoleAddress.host())) {
+                verifyDnsRebindingIsRejected(browser, consoleAddress);
+                browser.open("http://" + consoleAddress + "/console/");
+                browser.await("h1", TestCluster.GROUP + " is well");
+                assertThat(
+                                (Long)
+                                        browser.run(
+                                                "return performance.getEntries().filter(each => each.name.includes('/console/')).reduce((sum, each) => sum + (each.transferSize ?? 0), 0)"))
+                        .as("bytes of the whole program")
+                        .isBetween(1L, 60_000L);
+                // Now: a browser that starts can take so much of the machine that another master leads.
+                cluster.transferLeadership(leader, TIMEOUT);
+                browser.await(".masters .leader", leader);
+                browser.press("g", "f");
+                browser.await("h1", "The group takes writes");
+
+                DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
+                primary.kill9();
+                browser.await(".switches", primary.name() + " \u2192 ");
+                browser.click(".switches a");
+                browser.await("h1", primary.name() + " \u2192 ");
+                browser.await(".summary", "the process of " + primary.name() + " has exited");
+                browser.click(By.linkText(TestCluster.GROUP));
+                browser.await("tr", "primary\trunning\tyes");
+                verifyDeadMemberShowsInGroupAndSite(browser, cluster, primary.name());
+
+                primary.awaitExit(TIMEOUT);
+                primary.start();
+                primary.awaitReady(TIMEOUT);
+                cluster.recover(TIMEOUT);
+                browser.await("h1", " is well");
+                browser.click("[data-act=switchover]");
+                browser.await(".dialog", "switchover of group '" + TestCluster.GROUP + "'");
+                browser.type("#reason", "a test of the console");
+                browser.click(".go");
+                browser.click(By.linkText("See how it goes"));
+                browser.await("h1", "switchover, completed");
+                browser.await("main", "without writes (write pause)");
+                browser.await("main", "Clients still wrote while the candidate caught up");
+                assertThat(HactlRunner.capture(cluster, "log").out()).contains("a test of the console");
+                Browser.VIEWS.forEach(browser::openView);
+                assertThat(browser.consoleErrors()).as("the browser's console").isEmpty();
+
+                cluster.transferLeadership(leader, TIMEOUT);
+                cluster.master(leader).kill9();
+                browser.await(".masters .unreachable", leader);
+                browser.await(".masters .leader", "\u2605 m");
+                browser.await(".band", " leads since ");
+                browser.await(".age", "live");
+                cluster.master(followers.get(1)).kill9();
+                browser.await(".band", "There is no quorum: bring back m1 or m3");
+                assertThat(browser.isEnabled("[data-act=pause]")).isFalse();
+                cluster.master(followers.get(0)).kill9();
+                browser.await(".band", "hasn't answered for ");
+                browser.await("h1", "the group took ");
+                browser.assertUsable("an old page");
+            }
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    /** Begins and ends on the group's page. */
+    private static void verifyDeadMemberShowsInGroupAndSite(Browser browser, TestCluster cluster, String deadMember)
+            throws Exception {
+        browser.await("tr", "\u2715 dead");
+        browser.await(".problems", "warning SERVER_DOWN " + deadMember + ": ");
+        assertThat(cells(browser, "Members", "Lag", deadMember))
+                .as("the lag of a dead member")
+                .containsExactly("\u2013");
+        assertThat(HactlRunner.capture(cluster, "pause", TestCluster.GROUP, "--reason", "a test")
+                        .exitCode())
+                .isZero();
+        browser.await("h1", "has a problem, and is paused");
+        browser.await(".problems li:has([data-act=resume])", "FAILOVER_PAUSED");
+        assertThat(HactlRunner.capture(cluster, "resume", TestCluster.GROUP, "--reason", "a test")
+                        .exitCode())
+                .isZero();
+        browser.openView("Sites");
+        browser.await(
+                "one unwell member in all sites",
+                () -> cells(browser, "Sites", "Members unwell", "").stream()
+                                .mapToInt(Integer::parseInt)
+                                .sum()
+                        == 1);
+        browser.run("history.back()");
+        browser.await("main", "What it could bear");
+    }
+
+    /** A column of a table, of the rows that begin so. */
+    private static List<String> cells(Browser browser, String table, String column, String rowPrefix) {
+        Object cells = browser.run("const [head, ...rows] = document.querySelectorAll('[aria-label=" + table + "] tr');"
+                + "const at = [...head.cells].findIndex(cell => cell.textContent === '" + column + "');"
+                + "return rows.filter(row => row.innerText.startsWith('" + rowPrefix
+                + "')).map(row => row.cells[at].innerText)");
+        return ((List<?>) Objects.requireNonNull(cells))
+                .stream().map(String::valueOf).toList();
+    }
+
+    /** The one name that has two addresses on every machine is localhost. */
+    @Test
+    void pageFailsOverToAnotherMasterBehindSameHostName() throws IOException {
+        assumeTrue(
+                NetworkInterface.getByInetAddress(InetAddress.getAllByName("::1")[0]) != null,
+                "needs IPv6 on loopback");
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-console-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        try (LoopbackMasters masters = new LoopbackMasters(workDir, 3);
+                Browser browser = new Browser()) {
+            masters.adminHosts.putAll(Map.of(1, "127.0.0.1", 2, "[::1]"));
+            Map<String, ChildProcess> processes = new TreeMap<>();
+            for (int i = 1; i <= 3; i++) {
+                processes.put("m" + i, masters.start(i, "timing: {profile: normal}\n"));
+            }
+            browser.openWhenReady("http://localhost:" + LoopbackMasters.ADMIN_PORT + "/console/masters");
+            browser.await("main", "1 more may be lost");
+            String server = String.valueOf(
+                    browser.run(
+                            "window.stays = true; return fetch('/v1/masters?local=true').then(answer => answer.json()).then(its => its.respondingMaster)"));
+            Objects.requireNonNull(processes.get(server)).kill9();
+            browser.await(".masters .unreachable", server);
+            browser.await("h1", " leads");
+            browser.await(".age", "live");
+            assertThat(browser.run("return window.stays")).as("the same page").isEqualTo(true);
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    /** DNS rebinding: a page of a foreign name is open, and that name now leads to a master without {@code access}. */
+    private static void verifyDnsRebindingIsRejected(Browser browser, HostPort master) {
+        browser.open("http://" + FOREIGN_HOST + ":" + master.port() + "/health");
+        assertThat(browser.run("""
+        const act = {method: 'POST', headers: {'X-HA-Arbiter': '1', 'X-HA-Relay': '1'}, body: '{"command":"pause","actor":"x","reason":"x"}'};
+        const all = [fetch('/v1/status?local=true'), fetch('/v1/commands', act), fetch('/v1/plans', act)];
+        return Promise.all(all).then(answers => answers.map(each => each.status))""")).isEqualTo(List.of(403L, 403L, 403L));
+        assertThat(browser.consoleErrors()).allMatch(message -> message.contains("403"));
+    }
+}

@@ -1,0 +1,290 @@
+package org.haarbiter.system.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MemberView;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** An old primary comes back with a transaction that nobody else holds, and is rebuilt under load. */
+@Tag("servers")
+class RebuildIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final int MEMBERS = 3;
+    private static final String COUNT_QUERY = "SELECT COUNT(*) FROM app.writes";
+
+    @ParameterizedTest
+    @EnumSource(
+            value = TestClusterSpec.Engine.class,
+            names = {"MARIADB", "MYSQL"})
+    void divergedOldPrimaryIsRebuiltAndErrantTransactionsAreSaved(TestClusterSpec.Engine engine) throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-rebuild-");
+        System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+                .withMembers(MEMBERS)
+                .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
+            cluster.recover(TIMEOUT);
+            SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
+            // By name only: a client that tries every member would write to the old primary while it is open by hand.
+            WriteWorkload load = WriteWorkload.start(
+                    cluster.dnsTarget(),
+                    WriteWorkload.Config.of(4, 200)
+                            .withWarmServers(cluster.addresses())
+                            .withHost(cluster.clientHost()));
+            SqlServer newPrimary;
+            try (load) {
+                load.awaitAcknowledged(400, TIMEOUT);
+                divergeOldPrimary(cluster, oldPrimary, engine);
+                newPrimary = cluster.awaitSteady(TIMEOUT);
+                MemberView outOfSync = member(
+                        cluster.api()
+                                .await(
+                                        TestCluster.GROUP,
+                                        "shows what only " + oldPrimary.name() + " holds",
+                                        TIMEOUT,
+                                        g -> member(g, oldPrimary).writes().sealedEpoch() == g.epoch()
+                                                && member(g, oldPrimary).role().equals("out-of-sync")),
+                        oldPrimary);
+                assertThat(outOfSync.writes().writable()).isFalse();
+
+                CommandOutput rejected = HactlRunner.capture(
+                        cluster, "rebuild", TestCluster.GROUP, newPrimary.name(), "--yes", "--reason", "the wrong one");
+                assertThat(rejected.exitCode()).as(rejected.combined()).isEqualTo(1);
+                assertThat(rejected.err()).contains("is the primary of group");
+
+                long start = System.nanoTime();
+                CommandOutput result = HactlRunner.capture(
+                        cluster,
+                        "rebuild",
+                        TestCluster.GROUP,
+                        oldPrimary.name(),
+                        "--yes",
+                        "--reason",
+                        "its history has parted");
+                System.out.printf(
+                        "%s: rebuilt after %.1f s%n%s", engine, (System.nanoTime() - start) / 1e9, result.combined());
+                assertThat(result.exitCode()).as(result.combined()).isZero();
+                assertThat(result.out()).contains(oldPrimary.name() + " replicates from " + newPrimary.name());
+                cluster.recover(TIMEOUT);
+                load.awaitAcknowledged(load.history().ids().size() + 200, TIMEOUT);
+            }
+            assertThat(load.findLostWrites(newPrimary))
+                    .as("acknowledged writes lost")
+                    .isEmpty();
+            cluster.recover(TIMEOUT);
+            assertThat(oldPrimary.queryAsRoot(
+                            "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME='surplus'"))
+                    .isEqualTo("0");
+            awaitSameRows(oldPrimary, newPrimary);
+            assertThat(savedErrantTransactions(workDir, oldPrimary)).contains("nobody else has this row");
+            verifyRebuildIsAudited(cluster, oldPrimary);
+            // No position shows the first; the second looks like something that was promised.
+            String binlogSql = "SET sql_log_bin=" + (engine == TestClusterSpec.Engine.MYSQL ? 0 : 1);
+            verifyReplicaWithMissingRowsIsRebuilt(cluster, oldPrimary, newPrimary, binlogSql);
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private static void verifyReplicaWithMissingRowsIsRebuilt(
+            TestCluster cluster, SqlServer replica, SqlServer primary, String binlogSql) throws Exception {
+        // A replica of MySQL refuses root as well, and its agent closes it again at once.
+        String enableWritesSql =
+                replica.queryAsRoot("SELECT VERSION()").contains("MariaDB") ? "DO 0" : "SET GLOBAL super_read_only=0";
+        replica.executeAsRoot(binlogSql, enableWritesSql, "DELETE FROM app.writes LIMIT 5");
+        assertThat(replica.queryAsRoot(COUNT_QUERY)).isNotEqualTo(primary.queryAsRoot(COUNT_QUERY));
+        runCommand(cluster, "fence", replica);
+        runCommand(cluster, "rebuild", replica, "--yes", "--no-wait");
+        runCommand(cluster, "unfence", replica);
+        // Not recover: the rebuild ends the server and starts it again itself.
+        cluster.api().await(TestCluster.GROUP, "is whole", TIMEOUT, g -> ArbiterApi.isRecovered(g, MEMBERS));
+        awaitSameRows(replica, primary);
+    }
+
+    /** Again where masters must first hear of the act before. */
+    private static void runCommand(TestCluster cluster, String command, SqlServer member, String... options)
+            throws Exception {
+        List<String> args =
+                new ArrayList<>(List.of(command, TestCluster.GROUP, member.name(), "--reason", "rows are missing"));
+        args.addAll(List.of(options));
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        CommandOutput result = HactlRunner.capture(cluster, args.toArray(String[]::new));
+        while (result.exitCode() != 0) {
+            assertThat(System.nanoTime() - deadline).as(result.combined()).isNegative();
+            LockSupport.parkNanos(200_000_000);
+            result = HactlRunner.capture(cluster, args.toArray(String[]::new));
+        }
+    }
+
+    /** As somebody does to free disk space: it gives old numbers to new transactions then, which replicas would skip in silence. */
+    @ParameterizedTest
+    @EnumSource(
+            value = TestClusterSpec.Engine.class,
+            names = {"MARIADB", "MYSQL"})
+    void primaryWithResetBinlogIsReplacedAndRebuilt(TestClusterSpec.Engine engine) throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-reset-");
+        System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
+                .withMembers(MEMBERS)
+                .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
+            cluster.recover(TIMEOUT);
+            SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
+            WriteWorkload load = WriteWorkload.start(
+                    cluster.anyMemberTarget(), WriteWorkload.Config.of(4, 200).withHost(cluster.clientHost()));
+            SqlServer newPrimary;
+            List<Long> beforeReset;
+            try (load) {
+                load.awaitAcknowledged(400, TIMEOUT);
+                beforeReset = load.history().ids();
+                oldPrimary.executeAsRoot(
+                        engine == TestClusterSpec.Engine.MYSQL ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER");
+                cluster.api()
+                        .await(
+                                TestCluster.GROUP,
+                                "has another primary than " + oldPrimary.name(),
+                                TIMEOUT,
+                                g -> g.phase().equals("steady") && !g.primary().equals(oldPrimary.name()));
+                newPrimary = cluster.awaitSteady(TIMEOUT);
+                load.awaitAcknowledged(load.history().ids().size() + 200, TIMEOUT);
+                MemberView fenced = member(
+                        cluster.api()
+                                .await(
+                                        TestCluster.GROUP,
+                                        "has closed " + oldPrimary.name(),
+                                        TIMEOUT,
+                                        g -> member(g, oldPrimary).writes().sealedEpoch() == g.epoch()
+                                                || member(g, oldPrimary).state().equals("dead")),
+                        oldPrimary);
+                if (fenced.state().equals("dead")) {
+                    // It was killed for its commits that waited, and its service manager starts it again.
+                    oldPrimary.awaitExit(TIMEOUT);
+                    oldPrimary.start();
+                    oldPrimary.awaitReady(TIMEOUT);
+                    cluster.api()
+                            .await(
+                                    TestCluster.GROUP,
+                                    "has closed " + oldPrimary.name() + " again",
+                                    TIMEOUT,
+                                    g -> member(g, oldPrimary).writes().sealedEpoch() == g.epoch());
+                }
+                assertThat(HactlRunner.capture(cluster, "group", "show", TestCluster.GROUP)
+                                .out())
+                        .contains("log was reset while it was writable");
+                CommandOutput result = HactlRunner.capture(
+                        cluster,
+                        "rebuild",
+                        TestCluster.GROUP,
+                        oldPrimary.name(),
+                        "--yes",
+                        "--reason",
+                        "its log was reset");
+                assertThat(result.exitCode()).as(result.combined()).isZero();
+                cluster.recover(TIMEOUT);
+            }
+            // The server itself may acknowledge writes between the reset and the fence: each must be in the saved file.
+            String saved = savedErrantTransactions(workDir, oldPrimary);
+            assertThat(saved).contains("from the reset of its binary log");
+            SortedSet<Long> missing = load.findLostWrites(newPrimary);
+            System.out.printf(
+                    "%s: %d writes are missing, %d are saved%n",
+                    engine,
+                    missing.size(),
+                    saved.lines().filter(line -> line.contains("@1=")).count());
+            assertThat(missing)
+                    .as("acknowledged writes that the new primary lacks")
+                    .doesNotContainAnyElementsOf(beforeReset)
+                    .allSatisfy(id -> assertThat(saved).contains("@1=" + id + " "));
+            assertThat(cluster.api().events()).anySatisfy(event -> {
+                assertThat(event.kind()).isEqualTo("rebuild-started");
+                assertThat(event.details().get("errant_acknowledged")).startsWith("unknown");
+            });
+            awaitSameRows(oldPrimary, newPrimary);
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private static void awaitSameRows(SqlServer first, SqlServer second) throws Exception {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!first.queryAsRoot(COUNT_QUERY).equals(second.queryAsRoot(COUNT_QUERY))) {
+            assertThat(System.nanoTime()).as("ends with all rows").isLessThan(deadline);
+            LockSupport.parkNanos(20_000_000);
+        }
+    }
+
+    /** Somebody writes to the old primary while its agent is away. */
+    private static void divergeOldPrimary(TestCluster cluster, SqlServer oldPrimary, TestClusterSpec.Engine engine)
+            throws Exception {
+        oldPrimary.kill9();
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has another primary",
+                        TIMEOUT,
+                        g -> !g.primary().equals(oldPrimary.name()) && g.phase().equals("steady"));
+        cluster.agent(oldPrimary.name()).kill9();
+        oldPrimary.restart();
+        oldPrimary.awaitReady(TIMEOUT);
+        if (engine == TestClusterSpec.Engine.MYSQL) {
+            oldPrimary.executeAsRoot("SET GLOBAL super_read_only=0", "SET GLOBAL offline_mode=0");
+        }
+        oldPrimary.executeAsRoot(
+                "SET GLOBAL read_only=0",
+                "CREATE TABLE app.surplus (id INT PRIMARY KEY, words VARCHAR(40))",
+                "INSERT INTO app.surplus VALUES (1, 'nobody else has this row')");
+        // More than the commits that a crashed MariaDB server drops and its replica may have: it gives their numbers
+        // away again.
+        for (int i = 0; i < 20; i++) {
+            oldPrimary.executeAsRoot("UPDATE app.surplus SET id=id+1");
+        }
+        oldPrimary.executeAsRoot("SET GLOBAL read_only=1");
+        cluster.agent(oldPrimary.name()).start();
+    }
+
+    private static MemberView member(GroupView group, SqlServer server) {
+        return group.members().stream()
+                .filter(m -> m.name().equals(server.name()))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private static String savedErrantTransactions(Path workDir, SqlServer oldPrimary) throws IOException {
+        Path directory =
+                workDir.resolve("agent-" + oldPrimary.name()).resolve("state").resolve("errant-transactions");
+        List<Path> files;
+        try (Stream<Path> found = Files.list(directory)) {
+            files = found.toList();
+        }
+        assertThat(files).hasSize(1);
+        return Files.readString(files.get(0), StandardCharsets.ISO_8859_1);
+    }
+
+    private static void verifyRebuildIsAudited(TestCluster cluster, SqlServer oldPrimary) {
+        assertThat(cluster.api().events()).anySatisfy(event -> {
+            assertThat(event.kind()).isEqualTo("rebuild-started");
+            assertThat(event.message()).contains(oldPrimary.name()).contains("its history has parted");
+            assertThat(event.details()).containsKey("errant_transactions").containsKey("errant_acknowledged");
+        });
+        assertThat(cluster.api().events()).anySatisfy(event -> {
+            assertThat(event.kind()).isEqualTo("member-rejoined");
+            assertThat(event.details().get("evidence")).contains("are saved in");
+        });
+    }
+}

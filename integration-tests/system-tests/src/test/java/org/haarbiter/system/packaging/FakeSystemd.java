@@ -1,0 +1,336 @@
+package org.haarbiter.system.packaging;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.systemd.NotifyListener;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Does for one agent what systemd would do by {@code conf/systemd/ha-agent@.service}, since tests run where systemd isn't the first
+ * process: the commands, the watchdog and the restart are read from that file. What it leaves out are users, capabilities and
+ * everything else that keeps a process in. Its own thread watches; the methods are for one other thread.
+ */
+final class FakeSystemd implements AutoCloseable {
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    private static final int SIGNAL_EXIT_BASE = 128;
+    private static final int SIGKILL = 9;
+
+    /** What it saw or did, and when by {@link System#nanoTime}. */
+    record Event(String kind, long nanos) {}
+
+    private final Map<String, String> unit = new TreeMap<>();
+    private final String unitName;
+    private final Path settings;
+    private final Path directory;
+    private final NotifyListener listener;
+    private final Thread watcher;
+    private final List<Event> events = new CopyOnWriteArrayList<>();
+    private volatile boolean closed;
+
+    // Under the lock.
+    private @Nullable Process mainProcess;
+    private boolean ready;
+    private boolean stopping;
+    private long lastPingNanos;
+    private long maxPingGapNanos;
+    private int pingCount;
+
+    /**
+     * Starts nothing yet.
+     *
+     * @param settings of the agent
+     * @param directory for its socket and logs
+     */
+    FakeSystemd(String name, Path settings, Path directory) throws IOException {
+        this.unitName = "ha-agent@" + name + ".service";
+        this.settings = settings.toAbsolutePath();
+        this.directory = Files.createDirectories(directory);
+        for (String line : Files.readAllLines(
+                TestCluster.checkoutRoot().resolve("conf").resolve("systemd").resolve("ha-agent@.service"))) {
+            int separator = line.indexOf('=');
+            if (!line.startsWith("#") && separator > 0) {
+                unit.put(line.substring(0, separator), line.substring(separator + 1));
+            }
+        }
+        // A machine that is busy with tests keeps an agent from its feeding for longer than the second of the unit.
+        unit.put("WatchdogSec", "3s");
+        writeSystemctl();
+        this.listener = new NotifyListener(directory.resolve("notify").toString());
+        this.watcher = new Thread(this::watch, "played-systemd");
+        watcher.setDaemon(true);
+        watcher.start();
+    }
+
+    /** What the agent asks systemd for, answered as systemctl does. */
+    private void writeSystemctl() throws IOException {
+        Path program = Files.createDirectories(directory.resolve("bin")).resolve("systemctl");
+        Files.writeString(program, """
+                #!/bin/sh
+                [ "$*" = "show --property=MainPID,ExecStopPost %s" ] || exit 1
+                echo "MainPID=$(cat '%s')"
+                echo "ExecStopPost={ path=%s ; argv[]=%s ; ignore_errors=no ; start_time=[n/a] ; pid=0 ; status=0/0 }"
+                """.formatted(
+                        unitName,
+                        directory.resolve("pid"),
+                        command("ExecStopPost").get(0),
+                        String.join(" ", command("ExecStopPost"))));
+        Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwxr-xr-x"));
+    }
+
+    private String setting(String key) {
+        String value = unit.get(key);
+        if (value == null) {
+            throw new IllegalStateException("the unit has no " + key);
+        }
+        return value;
+    }
+
+    private List<String> command(String key) {
+        return List.of(setting(key)
+                .replace("/usr/lib/ha-arbiter/agent/bin/ha-agent", TestCluster.launcher("ha-agent"))
+                .replace("/etc/ha-arbiter/agent-%i.yaml", settings.toString())
+                .split(" "));
+    }
+
+    private long millis(String key) {
+        String value = setting(key);
+        return value.endsWith("ms")
+                ? Long.parseLong(value.substring(0, value.length() - 2))
+                : Long.parseLong(value.substring(0, value.length() - 1)) * 1_000;
+    }
+
+    /** The watchdog's time. */
+    Duration watchdogTimeout() {
+        return Duration.ofMillis(millis("WatchdogSec"));
+    }
+
+    /** {@code systemctl start}: returns once the agent has said that it is ready. */
+    void start() throws IOException {
+        launch();
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (!isReady()) {
+            if (System.nanoTime() - deadline > 0) {
+                throw new IOException(unitName + " isn't ready after " + TIMEOUT.toSeconds() + " s: see " + directory);
+            }
+            LockSupport.parkNanos(2_000_000);
+        }
+    }
+
+    private synchronized boolean isReady() {
+        return ready;
+    }
+
+    private synchronized void launch() throws IOException {
+        List<String> command = new ArrayList<>(List.of("sh", "-c", "WATCHDOG_PID=$$ exec \"$@\"", "sh"));
+        command.addAll(command("ExecStart"));
+        ProcessBuilder builder = builder(command);
+        Map<String, String> environment = builder.environment();
+        environment.put("NOTIFY_SOCKET", directory.resolve("notify").toString());
+        environment.put("WATCHDOG_USEC", Long.toString(TimeUnit.MILLISECONDS.toMicros(millis("WatchdogSec"))));
+        ready = false;
+        stopping = false;
+        mainProcess = builder.start();
+        Files.writeString(directory.resolve("pid"), mainProcess.pid() + "\n");
+        recordEvent("started");
+    }
+
+    private ProcessBuilder builder(List<String> command) {
+        ProcessBuilder builder = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(
+                        directory.resolve("log").toFile()));
+        String[] variable = setting("Environment").replace("%n", unitName).split("=", 2);
+        builder.environment().put(variable[0], variable[1]);
+        builder.environment().merge("PATH", directory.resolve("bin").toString(), (path, bin) -> bin + ":" + path);
+        return builder;
+    }
+
+    private void watch() {
+        while (!closed) {
+            List<String> lines = listener.next(Duration.ofMillis(5));
+            long now = System.nanoTime();
+            try {
+                onNotification(lines, now);
+                checkProcess(now);
+            } catch (IOException e) {
+                recordEvent("failed: " + e);
+                return;
+            } catch (InterruptedException e) {
+                return;
+            }
+        }
+    }
+
+    private synchronized void onNotification(List<String> lines, long now) {
+        if (lines.contains("READY=1")) {
+            ready = true;
+            // systemd's watchdog begins to count with this.
+            lastPingNanos = now;
+            recordEvent("ready");
+        }
+        if (lines.contains("WATCHDOG=1")) {
+            if (ready && pingCount > 0) {
+                maxPingGapNanos = Math.max(maxPingGapNanos, now - lastPingNanos);
+            }
+            lastPingNanos = now;
+            pingCount++;
+        }
+    }
+
+    private void checkProcess(long now) throws IOException, InterruptedException {
+        Process process;
+        boolean watchdogExpired;
+        synchronized (this) {
+            process = mainProcess;
+            watchdogExpired =
+                    ready && !stopping && now - lastPingNanos > TimeUnit.MILLISECONDS.toNanos(millis("WatchdogSec"));
+        }
+        if (process == null) {
+            return;
+        }
+        if (watchdogExpired && process.isAlive()) {
+            recordEvent("watchdog");
+            signal(process, setting("WatchdogSignal").substring(3));
+            process.waitFor();
+            onExit(process, "watchdog");
+        } else if (!process.isAlive()) {
+            boolean success =
+                    process.exitValue() == 0 || setting("SuccessExitStatus").equals("" + process.exitValue());
+            onExit(
+                    process,
+                    success ? "success" : process.exitValue() == SIGNAL_EXIT_BASE + SIGKILL ? "signal" : "exit-code");
+        }
+    }
+
+    private static void signal(Process process, String name) throws IOException, InterruptedException {
+        int code = new ProcessBuilder("sh", "-c", "kill -" + name + " " + process.pid())
+                .inheritIO()
+                .start()
+                .waitFor();
+        if (code != 0) {
+            throw new IOException("kill -" + name + " " + process.pid() + " ended with " + code);
+        }
+    }
+
+    private void onExit(Process process, String result) throws IOException, InterruptedException {
+        recordEvent("ended");
+        boolean killed = process.exitValue() == SIGNAL_EXIT_BASE + SIGKILL;
+        ProcessBuilder hook = builder(command("ExecStopPost"));
+        hook.environment().put("SERVICE_RESULT", result);
+        hook.environment().put("EXIT_CODE", killed ? "killed" : "exited");
+        hook.environment().put("EXIT_STATUS", killed ? "KILL" : Integer.toString(process.exitValue()));
+        int code = hook.start().waitFor();
+        recordEvent("hook " + result + " " + code);
+        boolean restart;
+        synchronized (this) {
+            mainProcess = null;
+            ready = false;
+            pingCount = 0;
+            restart = !stopping && setting("Restart").equals("always");
+        }
+        if (restart) {
+            TimeUnit.MILLISECONDS.sleep(millis("RestartSec"));
+            launch();
+        }
+    }
+
+    private void recordEvent(String kind) {
+        events.add(new Event(kind, System.nanoTime()));
+    }
+
+    /** {@code systemctl stop}: returns once the agent has ended and the hook has run. */
+    void stop() {
+        Process process;
+        synchronized (this) {
+            process = mainProcess;
+            stopping = true;
+        }
+        if (process != null) {
+            process.destroy();
+            await("hook success 0");
+        }
+    }
+
+    /** SIGSTOP: returns the moment before it was sent. */
+    long freeze() throws IOException, InterruptedException {
+        Process process;
+        synchronized (this) {
+            process = mainProcess;
+            maxPingGapNanos = 0;
+        }
+        if (process == null) {
+            throw new IllegalStateException(unitName + " doesn't run");
+        }
+        long now = System.nanoTime();
+        signal(process, "STOP");
+        return now;
+    }
+
+    /** How often the watchdog was fed since the last start. */
+    /** Runs the unit's ExecReload. */
+    synchronized void reload() throws IOException, InterruptedException {
+        String pid = Long.toString(Objects.requireNonNull(mainProcess).pid());
+        new ProcessBuilder(
+                        "sh", "-c", setting("ExecReload").replace("/bin/", "").replace("$MAINPID", pid))
+                .start()
+                .waitFor();
+    }
+
+    synchronized int pingCount() {
+        return pingCount;
+    }
+
+    /** The longest time between two feeds, in ms. */
+    synchronized long maxPingGapMillis() {
+        return maxPingGapNanos / 1_000_000;
+    }
+
+    /** Waits for the next event of this kind, from those that were not awaited before. */
+    Event await(String kind) {
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (System.nanoTime() - deadline < 0) {
+            while (!events.isEmpty()) {
+                Event first = events.remove(0);
+                if (first.kind().equals(kind)) {
+                    return first;
+                }
+                System.out.println(unitName + ": " + first.kind());
+            }
+            LockSupport.parkNanos(2_000_000);
+        }
+        throw new IllegalStateException(
+                unitName + ": no '" + kind + "' within " + TIMEOUT.toSeconds() + " s: see " + directory);
+    }
+
+    @Override
+    public void close() throws IOException {
+        closed = true;
+        watcher.interrupt();
+        try {
+            watcher.join(TIMEOUT.toMillis());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        Process process;
+        synchronized (this) {
+            process = mainProcess;
+        }
+        if (process != null) {
+            process.destroyForcibly();
+        }
+        listener.close();
+    }
+}

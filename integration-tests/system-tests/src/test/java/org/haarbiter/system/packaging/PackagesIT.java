@@ -1,0 +1,246 @@
+package org.haarbiter.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.api.StatusView;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.WriteHistory;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What operators install: the Debian packages and the archives that {@code mvn -Ppackages package} makes. */
+@Tag("servers")
+class PackagesIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final int MEMBERS = 3;
+    private static final int WRITES = 200;
+
+    @Test
+    void packagesHaveExpectedContentsAndPermissions(@TempDir Path workDir) throws Exception {
+        for (Path deb : PackageRoot.debs()) {
+            for (String line : PackageRoot.runChecked("dpkg-deb", "-c", deb.toString())
+                    .lines()
+                    .toList()) {
+                String[] columns = line.split(" +", 6);
+                String mode = columns[0];
+                String path = columns[5];
+                assertThat(columns[1]).as(line).isEqualTo("root/root");
+                assertThat(path).as(line).matches("\\./((usr|lib|etc|var)/.*)?");
+                if (mode.startsWith("d")) {
+                    assertThat(mode).as(line).isEqualTo("drwxr-xr-x");
+                } else if (mode.startsWith("-")) {
+                    boolean executable = path.contains("/bin/") && !path.endsWith("launch.sh");
+                    assertThat(mode).as(line).isEqualTo(executable ? "-rwxr-xr-x" : "-rw-r--r--");
+                }
+            }
+            Path control = workDir.resolve(deb.getFileName().toString());
+            PackageRoot.runChecked("dpkg-deb", "-e", deb.toString(), control.toString());
+            List<String> scripts = List.of("postinst", "prerm", "postrm");
+            for (String script : scripts) {
+                if (Files.exists(control.resolve(script))) {
+                    assertThat(control.resolve(script)).isExecutable();
+                    PackageRoot.runChecked("sh", "-n", control.resolve(script).toString());
+                }
+            }
+            List<String> conffiles = Files.exists(control.resolve("conffiles"))
+                    ? Files.readAllLines(control.resolve("conffiles"))
+                    : List.of();
+            List<String> inEtc = PackageRoot.runChecked("dpkg-deb", "-c", deb.toString())
+                    .lines()
+                    .filter(line -> line.startsWith("-") && line.contains(" ./etc/"))
+                    .map(line -> line.substring(line.indexOf(" ./etc/") + 2))
+                    .toList();
+            assertThat(conffiles).as(deb + ": every file in /etc").containsExactlyInAnyOrderElementsOf(inEtc);
+        }
+    }
+
+    @Test
+    void archivesAreComplete(@TempDir Path workDir) throws Exception {
+        for (String module : List.of("ha-master", "ha-agent", "ha-cli", "member-workload")) {
+            Path archive = PackageRoot.artifact(module, "ha-arbiter-", ".tar.gz");
+            PackageRoot.runChecked("tar", "-xzf", archive.toString(), "-C", workDir.toString(), "--strip-components=1");
+            String name = Map.of("ha-cli", "hactl", "member-workload", "member").getOrDefault(module, module);
+            CommandOutput result = CommandOutput.run(
+                    new ProcessBuilder(workDir.resolve("bin").resolve(name).toString(), "--help"));
+            assertThat(result.exitCode()).as(result.combined()).isZero();
+            assertThat(result.combined().toLowerCase(Locale.ROOT)).contains("usage: " + name);
+        }
+        assertThat(workDir.resolve("samples").resolve("ha-master.yaml")).exists();
+        assertThat(workDir.resolve("samples").resolve("ha-agent.yaml")).exists();
+        assertThat(workDir.resolve("systemd").resolve("ha-agent@.service")).exists();
+        assertThat(workDir.resolve("samples").resolve("member-fleet.yaml")).exists();
+        assertThat(workDir.resolve("docs").resolve("how-to/install.md")).exists();
+    }
+
+    @Test
+    void rollingUpgradeCausesNoSwitchOrFailedWrite() throws Exception {
+        RootPrivileges.assumeRoot("install packages with dpkg");
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-packages-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        PackageRoot root = new PackageRoot(workDir.resolve("root"));
+        List<Path> debs = PackageRoot.debs();
+        List<Path> upgrades = new ArrayList<>();
+        for (Path deb : debs) {
+            upgrades.add(PackageRoot.nextVersion(deb, workDir));
+        }
+        TestClusterSpec spec = new TestClusterSpec(
+                TestClusterSpec.Engine.MARIADB,
+                MEMBERS,
+                workDir,
+                false,
+                3,
+                TestClusterSpec.LONG_LEASE_PROFILE,
+                "lossless",
+                "");
+        try (TestCluster cluster = TestCluster.open(spec)) {
+            cluster.recover(TIMEOUT);
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            WriteWorkload load = WriteWorkload.start(
+                    cluster.dnsTarget(),
+                    WriteWorkload.Config.of(4, WRITES)
+                            .withLongTimeouts()
+                            .withWarmServers(cluster.addresses())
+                            .withHost(cluster.clientHost()));
+            try (load) {
+                // An agent that opened its server less than a lease ago would fence it before it stops.
+                load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
+                root.install(debs);
+                assertThat(root.resolve("etc/passwd")).content().contains("ha-arbiter:");
+                assertThat(root.resolve("etc/systemd/system/multi-user.target.wants/ha-master.service"))
+                        .isSymbolicLink();
+                for (String component : List.of("master", "agent")) {
+                    PackageRoot.runChecked(root.resolve("usr/lib/ha-arbiter/" + component + "/bin/archive-classes.sh")
+                            .toString());
+                }
+                rollingRestart(
+                        cluster,
+                        load,
+                        root.resolve(""),
+                        cluster.masterNames(),
+                        cluster.sqlGroup().servers());
+                assertThat(CommandOutput.run(hactl(root, cluster)).combined())
+                        .contains("leader m", TestCluster.GROUP, primary.name());
+                assertThat(commandLine(cluster.master("m1").pid()))
+                        .contains("-XX:SharedArchiveFile=" + root.resolve("usr/lib/ha-arbiter/master/ha-master.jsa"));
+                assertThat(commandLine(cluster.agent(primary.name()).pid()))
+                        .contains("-XX:SharedArchiveFile=" + root.resolve("usr/lib/ha-arbiter/agent/ha-agent.jsa"));
+
+                // Every library of the running masters and agents is replaced by one of another name, below their feet.
+                Path conffile = root.resolve("etc/default/ha-arbiter-agent");
+                Files.writeString(conffile, "HA_ARBITER_NICENESS=-5\n");
+                root.install(upgrades);
+                assertThat(conffile).hasContent("HA_ARBITER_NICENESS=-5");
+                rollingRestart(
+                        cluster, load, root.resolve(""), List.of(cluster.awaitLeader(TIMEOUT)), List.of(primary));
+            }
+            assertThat(load.findLostWrites(primary))
+                    .as("acknowledged writes lost")
+                    .isEmpty();
+        }
+        Files.createDirectories(root.resolve("var/lib/ha-arbiter/master/raft"));
+        Files.createDirectories(root.resolve("var/lib/ha-arbiter/agent"));
+        Path settings = Files.writeString(root.resolve("etc/ha-arbiter/ha-master.yaml"), "");
+        root.purge(List.of("ha-arbiter-master", "ha-arbiter-agent", "ha-arbiter-cli", "ha-arbiter-member"));
+        assertThat(root.resolve("usr/lib/ha-arbiter")).doesNotExist();
+        assertThat(root.resolve("var/lib/ha-arbiter/master")).doesNotExist();
+        assertThat(root.resolve("etc/default/ha-arbiter-agent")).doesNotExist();
+        assertThat(root.resolve("etc/ha-arbiter/samples")).doesNotExist();
+        assertThat(root.resolve("etc/systemd/system/multi-user.target.wants/ha-master.service"))
+                .doesNotExist();
+        assertThat(settings).as("the operator's own").exists();
+        assertThat(root.resolve("var/lib/ha-arbiter/agent")).exists();
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private static ProcessBuilder hactl(PackageRoot root, TestCluster cluster) {
+        ProcessBuilder builder =
+                new ProcessBuilder(root.resolve("usr/bin/hactl").toString(), "status");
+        builder.environment().put("HA_MASTERS", cluster.api().addresses());
+        return builder;
+    }
+
+    private static String commandLine(long pid) throws IOException {
+        return Files.readString(Path.of("/proc/" + pid + "/cmdline")).replace('\0', ' ');
+    }
+
+    /** Masters first, one after the other, and then the agents, as docs/how-to/install.md says. */
+    private static void rollingRestart(
+            TestCluster cluster, WriteWorkload load, Path root, List<String> masters, List<? extends SqlServer> servers)
+            throws IOException {
+        Map<String, Long> failures = failedWrites(load);
+        String primary = cluster.awaitSteady(TIMEOUT).name();
+        int switches = cluster.api().switches(TestCluster.GROUP).size();
+        Path binDir = root.resolve("usr").resolve("sbin");
+        long start = System.nanoTime();
+        for (String master : masters) {
+            ChildProcess oldProcess = cluster.master(master);
+            cluster.upgradeMaster(master, binDir.resolve("ha-master"));
+            assertThat(oldProcess.exitCode()).as(master + "'s end").isEqualTo(143);
+            awaitCaughtUp(cluster, master);
+        }
+        for (SqlServer server : servers) {
+            ChildProcess oldProcess = cluster.agent(server.name());
+            cluster.upgradeAgent(server.name(), binDir.resolve("ha-agent"));
+            assertThat(oldProcess.exitCode())
+                    .as("the end of the agent of " + server.name())
+                    .isEqualTo(143);
+            cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
+            // The next agent leaves a permission of at least half a lease only if a leader has answered it since.
+            load.awaitAcknowledged(load.history().ids().size() + WRITES, TIMEOUT);
+        }
+        WriteHistory history = load.history().between(start, System.nanoTime());
+        System.out.printf(
+                "masters %s and %d agents restarted from %s in %d ms; longest silence of writes %.0f ms%n",
+                masters, servers.size(), root, (System.nanoTime() - start) / 1_000_000, history.maxGapMillis());
+        assertThat(failedWrites(load)).as("writes that failed").isEqualTo(failures);
+        assertThat(cluster.awaitSteady(TIMEOUT).name()).isEqualTo(primary);
+        assertThat(cluster.api().switches(TestCluster.GROUP))
+                .as("switches on record")
+                .hasSize(switches);
+    }
+
+    /** A client asks again where the name server was late, which on two busy processors it is. */
+    private static Map<String, Long> failedWrites(WriteWorkload load) {
+        Map<String, Long> failures = new TreeMap<>(load.failures());
+        failures.keySet().removeIf(failure -> failure.startsWith("lookup: "));
+        return failures;
+    }
+
+    private static void awaitCaughtUp(TestCluster cluster, String master) {
+        cluster.awaitLeader(TIMEOUT);
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
+        while (true) {
+            StatusView leaderStatus = cluster.api().status();
+            StatusView localStatus = cluster.api().localStatus(cluster.adminAddress(master));
+            if (leaderStatus != null
+                    && localStatus != null
+                    && !leaderStatus.leader().isEmpty()
+                    && localStatus.leader().equals(leaderStatus.leader())
+                    && localStatus.appliedIndex() >= leaderStatus.appliedIndex()) {
+                return;
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new IllegalStateException(master + " hasn't caught up within " + TIMEOUT.toSeconds()
+                        + " s; the leader has " + leaderStatus + ", it has " + localStatus);
+            }
+            LockSupport.parkNanos(5_000_000);
+        }
+    }
+}

@@ -1,0 +1,166 @@
+package org.haarbiter.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.haarbiter.testkit.cluster.CommandOutput;
+
+/**
+ * This machine's own Debian, booted a second time by a real systemd, with a network of its own. What happens there is written to
+ * memory and gone afterwards. Needs root and systemd-nspawn. Two threads may use it at a time.
+ */
+final class SystemdContainer implements AutoCloseable {
+    private static final long TIMEOUT_NANOS = 60_000_000_000L;
+
+    /** Enough for packages, databases and journals. */
+    private static final String TMPFS_SIZE = "size=3g";
+
+    private final Path tmpfs;
+    private final Path root;
+    private final Process container;
+    private final long initPid;
+
+    /**
+     * Mounts a copy of the root file system below {@code workDir}, leaves out what is enabled there, and boots it.
+     *
+     * @param options further options of systemd-nspawn
+     */
+    SystemdContainer(Path workDir, String... options) throws IOException, InterruptedException {
+        this.tmpfs = Files.createDirectories(workDir.resolve("memory"));
+        PackageRoot.runChecked("mount", "-t", "tmpfs", "-o", TMPFS_SIZE, "tmpfs", tmpfs.toString());
+        Path upper = Files.createDirectories(tmpfs.resolve("upper"));
+        Path scratch = Files.createDirectories(tmpfs.resolve("scratch"));
+        this.root = Files.createDirectories(tmpfs.resolve("root"));
+        String layers = "lowerdir=/,upperdir=" + upper + ",workdir=" + scratch;
+        PackageRoot.runChecked("mount", "-t", "overlay", "overlay", "-o", layers, root.toString());
+        clear(root.resolve("etc/systemd/system/multi-user.target.wants"));
+        // It keeps packages from starting services where nobody runs them.
+        Files.deleteIfExists(root.resolve("usr/sbin/policy-rc.d"));
+        List<String> command = new ArrayList<>(List.of(
+                "systemd-nspawn",
+                "--quiet",
+                "--boot",
+                "--directory=" + root,
+                "--register=no",
+                "--keep-unit",
+                "--machine=ha-arbiter-test",
+                "--private-network",
+                "--console=pipe",
+                "systemd.unit=multi-user.target"));
+        command.addAll(1, List.of(options));
+        for (String service : List.of("networkd", "resolved", "timesyncd", "logind")) {
+            command.add("systemd.mask=systemd-" + service + ".service");
+        }
+        command.add("systemd.mask=console-getty.service");
+        this.container = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(workDir.resolve("boot.log").toFile())
+                .start();
+        container.getOutputStream().close();
+        try {
+            this.initPid = awaitInit(workDir);
+            awaitBooted();
+        } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
+            close();
+            throw e;
+        }
+    }
+
+    private static void clear(Path directory) throws IOException {
+        try (Stream<Path> enabled = Files.list(directory)) {
+            for (Path link : enabled.toList()) {
+                Files.delete(link);
+            }
+        }
+    }
+
+    /** Its process 1, as this machine counts. */
+    private long awaitInit(Path workDir) throws IOException {
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        while (System.nanoTime() - deadline < 0 && container.isAlive()) {
+            for (ProcessHandle child : container.children().toList()) {
+                // One that has ended meanwhile has none.
+                if (child.info().command().orElse("").endsWith("/systemd")) {
+                    return child.pid();
+                }
+            }
+            LockSupport.parkNanos(20_000_000);
+        }
+        throw new IOException("systemd doesn't boot here: " + Files.readString(workDir.resolve("boot.log")));
+    }
+
+    private void awaitBooted() throws IOException, InterruptedException {
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        CommandOutput state = run("systemctl is-system-running");
+        // "degraded" where one of the machine's own services can't run here.
+        while (!state.out().matches("(running|degraded)\\s*")) {
+            assertThat(System.nanoTime())
+                    .as("systemd says: " + state.combined())
+                    .isLessThan(deadline);
+            LockSupport.parkNanos(50_000_000);
+            state = run("systemctl is-system-running");
+        }
+    }
+
+    /** Runs a script there, to its end. */
+    CommandOutput run(String script) throws IOException, InterruptedException {
+        return CommandOutput.run(command(script));
+    }
+
+    /** The same; it must succeed. */
+    String runChecked(String script) throws IOException, InterruptedException {
+        CommandOutput result = run(script);
+        assertThat(result.exitCode()).as(script + "\n" + result.combined()).isZero();
+        return result.out();
+    }
+
+    /** What runs a script there. */
+    ProcessBuilder command(String script) {
+        ProcessBuilder builder = new ProcessBuilder(
+                "nsenter",
+                "--target",
+                Long.toString(initPid),
+                "--mount",
+                "--uts",
+                "--ipc",
+                "--net",
+                "--pid",
+                "--root",
+                "--wd",
+                "bash",
+                "-c",
+                script);
+        builder.environment().clear();
+        builder.environment().put("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
+        builder.environment().put("HOME", "/root");
+        return builder;
+    }
+
+    /** A file there. */
+    Path resolve(String path) {
+        return root.resolve(path);
+    }
+
+    /** Ends everything that runs there at once, and forgets what it wrote. */
+    @Override
+    public void close() {
+        container.descendants().forEach(ProcessHandle::destroyForcibly);
+        container.destroyForcibly();
+        try {
+            container.waitFor();
+            PackageRoot.runChecked("umount", "--lazy", root.toString());
+            PackageRoot.runChecked("umount", "--lazy", tmpfs.toString());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,285 @@
+package org.haarbiter.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import org.haarbiter.common.api.GroupView;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.WriteHistory;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The agent under its systemd unit: a restart fails no write, and a killed or hung agent has its server fenced within the lease. */
+@Tag("servers")
+class SystemdIT {
+    private static final int LEASE_MILLIS = 10_000;
+    private static final long TIMEOUT_NANOS = 60_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final int MEMBERS = 3;
+    private static final int WRITES = 200;
+
+    /** A write, by the client's clock. */
+    private record Write(long millis, boolean acknowledged) {}
+
+    /** The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in docs/how-to/install.md. */
+    @Test
+    void killedOrHungAgentFencesServerButRestartFailsNoWrite() throws Exception {
+        RootPrivileges.assumeMounts("boot a second system");
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-systemd-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        Path journal = workDir.resolve("journal.txt");
+        Path writes = workDir.resolve("writes.txt");
+        try (SystemdContainer host = new SystemdContainer(workDir)) {
+            for (Path deb : PackageRoot.debs()) {
+                Files.copy(deb, host.resolve("srv").resolve(deb.getFileName()), StandardCopyOption.REPLACE_EXISTING);
+            }
+            Process client = null;
+            try {
+                host.runChecked("export LEASE_MILLIS=" + LEASE_MILLIS + "\n" + script("set-up.sh"));
+                assertThat(host.runChecked("hactl --masters 127.0.0.1:7301 why members"))
+                        .contains("not lossless, but fenced in time");
+                client = host.command(script("write.sh"))
+                        .redirectOutput(writes.toFile())
+                        .start();
+                // An agent that opened its server less than a lease ago would fence it before it stops.
+                awaitWriteAfter(writes, now() + LEASE_MILLIS + 1_000);
+
+                long restartedAt = now();
+                host.runChecked("systemctl restart ha-agent@db1");
+                awaitWriteAfter(writes, now() + LEASE_MILLIS + 1_000);
+                assertThat(writesAfter(writes, restartedAt))
+                        .as("writes during a restart")
+                        .allMatch(Write::acknowledged);
+
+                for (String signal : List.of("KILL", "STOP")) {
+                    long faultedAt = now();
+                    host.runChecked("kill -" + signal + " $(systemctl show --property=MainPID --value ha-agent@db1)");
+                    long fencedAt = awaitRejectionAfter(writes, faultedAt);
+                    long writableAt = awaitWriteAfter(writes, fencedAt);
+                    System.out.printf(
+                            "SIG%s of the agent: its server refused writes after %d ms and took them again after %d ms%n",
+                            signal, fencedAt - faultedAt, writableAt - faultedAt);
+                    assertThat(fencedAt - faultedAt)
+                            .as("the fence is up before the masters may give the permission to another")
+                            .isLessThan(LEASE_MILLIS);
+                }
+                assertThat(host.runChecked("journalctl -u ha-agent@db1 --output=cat"))
+                        .contains(
+                                "result signal",
+                                "Watchdog timeout",
+                                "result watchdog",
+                                "the stop hook fenced the server");
+            } finally {
+                if (client != null) {
+                    client.destroyForcibly();
+                }
+                Files.writeString(journal, host.run("journalctl --no-pager").combined());
+            }
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    private static String script(String name) throws IOException {
+        try (var stream = SystemdIT.class.getResourceAsStream("/systemd/" + name)) {
+            return new String(stream.readAllBytes(), java.nio.charset.StandardCharsets.UTF_8);
+        }
+    }
+
+    private static long now() {
+        return System.currentTimeMillis();
+    }
+
+    private static List<Write> writesAfter(Path writes, long millis) throws IOException {
+        // The last line may be half written.
+        return Files.readString(writes)
+                .lines()
+                .filter(line -> line.matches("\\d+ (yes|no)"))
+                .map(line -> new Write(Long.parseLong(line.substring(0, line.indexOf(' '))), line.endsWith("yes")))
+                .filter(write -> write.millis() >= millis)
+                .toList();
+    }
+
+    private static long awaitWriteAfter(Path writes, long millis) throws IOException {
+        return await(writes, millis, true);
+    }
+
+    private static long awaitRejectionAfter(Path writes, long millis) throws IOException {
+        return await(writes, millis, false);
+    }
+
+    /** When the first write after that moment was acknowledged, or wasn't. */
+    private static long await(Path writes, long millis, boolean acknowledged) throws IOException {
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        while (System.nanoTime() - deadline < 0) {
+            for (Write write : writesAfter(writes, millis)) {
+                if (write.acknowledged() == acknowledged) {
+                    return write.millis();
+                }
+            }
+            LockSupport.parkNanos(20_000_000);
+        }
+        throw new AssertionError("no write was " + (acknowledged ? "acknowledged" : "refused") + " within "
+                + TIMEOUT_NANOS / 1_000_000_000L + " s: " + writesAfter(writes, millis));
+    }
+
+    /** A MySQL group with replicas that is not lossless. A fake systemd reports when each step of the watchdog happens. */
+    @Test
+    void frozenAgentFencesServerButUpgradeFailsNoWrite() throws Exception {
+        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-guard-");
+        System.out.println("evidence is kept in " + workDir + " if this fails");
+        TestClusterSpec spec = new TestClusterSpec(
+                TestClusterSpec.Engine.MYSQL,
+                MEMBERS,
+                workDir,
+                false,
+                3,
+                TestClusterSpec.LONG_LEASE_PROFILE,
+                "available",
+                "");
+        try (TestCluster cluster = TestCluster.open(spec)) {
+            cluster.recover(TIMEOUT);
+            SqlServer primary = cluster.awaitSteady(TIMEOUT);
+            Path settings = workDir.resolve("agent-" + primary.name()).resolve("ha-agent.yaml");
+            WriteWorkload load = WriteWorkload.start(
+                    cluster.dnsTarget(),
+                    WriteWorkload.Config.of(4, WRITES)
+                            .withLongTimeouts()
+                            .withWarmServers(cluster.addresses())
+                            .withHost(cluster.clientHost()));
+            try (load;
+                    FakeSystemd systemd = new FakeSystemd(primary.name(), settings, workDir.resolve("systemd"))) {
+                // An agent that opened its server less than a lease ago would fence it before it stops.
+                load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
+                assertThat(agentLossProtection(cluster)).contains("not fenced in time", "no service manager fences it");
+                verifyUpgradeFailsNoWrite(cluster, load, systemd, primary);
+                verifyHungAgentFencesServer(cluster, load, systemd, primary);
+            }
+        }
+        TestCluster.deleteWorkDirectory(workDir);
+    }
+
+    /**
+     * Without the questions to the name server that timed out: a client asks again, and while Java starts twice on two
+     * processors a name server is late as well.
+     */
+    private static Map<String, Long> failedWrites(WriteWorkload load) {
+        return load.failures().entrySet().stream()
+                .filter(failure -> !failure.getKey().startsWith("lookup: "))
+                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
+    }
+
+    private static String agentLossProtection(TestCluster cluster) {
+        return cluster.api()
+                .await(TestCluster.GROUP, "is known", TIMEOUT, g -> true)
+                .guarantees()
+                .agentLossProtection();
+    }
+
+    /** From an agent that nobody supervises to one that systemd does, and then to another such. */
+    private static void verifyUpgradeFailsNoWrite(
+            TestCluster cluster, WriteWorkload load, FakeSystemd systemd, SqlServer primary) throws Exception {
+        Map<String, Long> failures = failedWrites(load);
+        int switches = cluster.api().switches(TestCluster.GROUP).size();
+        long start = System.nanoTime();
+        cluster.agent(primary.name()).terminate();
+        cluster.agent(primary.name()).awaitExit(TIMEOUT);
+        systemd.start();
+        systemd.await("ready");
+        GroupView group = cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "is guarded",
+                        TIMEOUT,
+                        g -> g.guarantees().agentLossProtection().startsWith("not lossless, but fenced in time"));
+        String fenceMessage = "the service manager fences it within "
+                + (systemd.watchdogTimeout().toMillis() + 1_000) + " ms";
+        assertThat(group.guarantees().agentLossProtection())
+                .contains(fenceMessage + " of its agent's last watchdog ping, before its")
+                .contains("protection is weaker on ");
+        assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP).out())
+                .contains("agent lost: not lossless, but fenced in time: " + fenceMessage);
+
+        long stoppedAt = System.nanoTime();
+        systemd.stop();
+        systemd.start();
+        long readyAt = systemd.await("ready").nanos();
+        int pings = systemd.pingCount();
+        load.awaitAcknowledged(load.history().ids().size() + 4 * WRITES, TIMEOUT);
+        WriteHistory history = load.history().between(start, System.nanoTime());
+        System.out.printf(
+                "%s: restarted, ready %d ms after the stop began; longest silence of writes %.0f ms;"
+                        + " longest time between two feeds %d ms%n",
+                cluster.spec().engine(),
+                (readyAt - stoppedAt) / 1_000_000,
+                history.maxGapMillis(),
+                systemd.maxPingGapMillis());
+        assertThat(failedWrites(load)).as("writes that failed").isEqualTo(failures);
+        assertThat(cluster.api().group(TestCluster.GROUP)).isNotNull();
+        assertThat(cluster.awaitSteady(TIMEOUT).name()).isEqualTo(primary.name());
+        assertThat(cluster.api().switches(TestCluster.GROUP))
+                .as("switches on record")
+                .hasSize(switches);
+        assertThat(systemd.pingCount()).isGreaterThan(pings + 4);
+        assertThat(systemd.maxPingGapMillis())
+                .isLessThan(systemd.watchdogTimeout().toMillis());
+    }
+
+    private static void verifyHungAgentFencesServer(
+            TestCluster cluster, WriteWorkload load, FakeSystemd systemd, SqlServer primary) throws Exception {
+        long frozenAt = systemd.freeze();
+        long watchdogAt = systemd.await("watchdog").nanos();
+        long hookDoneAt = systemd.await("hook watchdog 0").nanos();
+        long restartedAt = systemd.await("started").nanos();
+        long readyAt = systemd.await("ready").nanos();
+        List<WriteHistory.Acknowledgement> acksAfterFreeze = load.history().acks().stream()
+                .filter(a -> a.server().equals(primary.address()) && a.ackedNanos() > frozenAt)
+                .toList();
+        long lastAckAt = acksAfterFreeze.stream()
+                .mapToLong(WriteHistory.Acknowledgement::ackedNanos)
+                .filter(nanos -> nanos < hookDoneAt)
+                .max()
+                .orElse(frozenAt);
+        assertThat(acksAfterFreeze)
+                .as("acknowledged between the hook and the next agent")
+                .noneMatch(a -> a.sentNanos() > hookDoneAt && a.ackedNanos() < restartedAt);
+        GroupView after = cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "is open, and every agent is heard",
+                        TIMEOUT,
+                        g -> g.phase().equals("steady")
+                                && g.members().stream().noneMatch(m -> m.state().equals("unreachable"))
+                                && g.members().stream()
+                                        .allMatch(m -> m.name().equals(g.primary())
+                                                == (m.writes().writableEpoch() == g.epoch())));
+        load.awaitAcknowledged(load.history().ids().size() + 2 * WRITES, TIMEOUT);
+        assertThat(load.history().provenTwoWritersMillis()).isZero();
+        System.out.printf(
+                "%s: frozen; after %d ms the watchdog's verdict, %d ms the last write, %d ms the hook's end, %d ms the agent"
+                        + " back; then epoch %d, primary %s (was %s)%n",
+                cluster.spec().engine(),
+                (watchdogAt - frozenAt) / 1_000_000,
+                (lastAckAt - frozenAt) / 1_000_000,
+                (hookDoneAt - frozenAt) / 1_000_000,
+                (readyAt - frozenAt) / 1_000_000,
+                after.epoch(),
+                after.primary(),
+                primary.name());
+        assertThat((lastAckAt - frozenAt) / 1_000_000)
+                .as("the last write after the freeze, in ms")
+                .isLessThan(TestClusterSpec.LONG_LEASE_MILLIS);
+    }
+}
