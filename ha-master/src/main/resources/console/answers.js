@@ -35,7 +35,7 @@ export const outdated = () => versions.first !== versions.newest;
 /** @param {string} path @param {object} [body] makes it a POST @param {number} [timeoutMillis] */
 export async function request(path, body, timeoutMillis = LIMIT_MILLIS) {
   const response = await fetch(path, {
-    method: body ? 'POST' : 'GET', headers: {'X-HA-Arbiter': '1', 'X-HA-Relay': '1'}, body: body && JSON.stringify(body), signal: AbortSignal.timeout(timeoutMillis)});
+    method: body ? 'POST' : 'GET', headers: {'X-HA-Arbiter': '1', 'X-HA-Proxy': '1'}, body: body && JSON.stringify(body), signal: AbortSignal.timeout(timeoutMillis)});
   versions.newest = response.headers.get('X-HA-Console') ?? versions.newest;
   versions.first ||= versions.newest;
   return response;

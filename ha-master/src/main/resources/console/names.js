@@ -27,7 +27,7 @@ async function readNow() {
   reading = 'Reading …';
   draw();
   try {
-    const response = await request('/v1/dns?read=now', undefined, READ_LIMIT_MILLIS);
+    const response = await request('/v1/dns?verify=true', undefined, READ_LIMIT_MILLIS);
     reading = response.ok ? '' : (await response.json()).message;
   } catch {
     reading = 'No master is reachable.';

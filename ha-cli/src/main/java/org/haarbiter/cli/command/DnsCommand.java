@@ -99,7 +99,7 @@ final class DnsCommand extends ArbiterCommand {
             query.add("group=" + AdminClient.urlEncode(group));
         }
         if (readNow) {
-            query.add("read=now");
+            query.add("verify=true");
         }
         return "/v1/dns" + (query.isEmpty() ? "" : "?" + String.join("&", query));
     }

@@ -332,7 +332,7 @@ class HactlAccessTest {
     /** A follower asks the leader for a page, which can't go there. */
     @Test
     void onlyMasterMayProxyForUser() throws Exception {
-        String[] asAdmin = {"X-HA-For", "admin boss"};
+        String[] asAdmin = {"X-HA-Caller", "admin boss"};
         assertThat(send(TlsContext.load(master).clientContext(), "GET", "/v1/me", "", asAdmin)
                         .body())
                 .startsWith("{\"name\":\"boss\",\"role\":\"admin\",");

@@ -1107,9 +1107,9 @@ class HactlTest {
     @Test
     void servesHealthChecksAndMetrics() throws IOException, InterruptedException {
         assertThat(send("GET", "/leader", "").statusCode()).isEqualTo(200);
-        assertThat(send("GET", "/health", "").body()).isEqualTo("{\"healthy\":true,\"leading\":true}");
+        assertThat(send("GET", "/health", "").body()).isEqualTo("{\"healthy\":true,\"leader\":true,\"message\":\"\"}");
         assertThat(send("GET", "/metrics", "").statusCode()).isEqualTo(200);
-        assertThat(send("GET", "/v2/x", "").body()).contains("unknown path /v2/x (known: GET /console");
+        assertThat(send("GET", "/v2/x", "").body()).contains("unknown path /v2/x (GET / lists the routes)");
         assertThat(send("GET", "/v1/log?limit=x", "").statusCode()).isEqualTo(400);
         arbiter.isLeader = false;
         assertThat(send("GET", "/leader", "").statusCode()).isEqualTo(503);

@@ -43,7 +43,8 @@ public final class AdminCommandBinder {
         return action(command.getClass());
     }
 
-    private static String action(Class<?> type) {
+    /** Returns the name of a command type. */
+    public static String action(Class<?> type) {
         return type.getSimpleName().replaceAll("(?<!^)(?=[A-Z])", "-").toLowerCase(Locale.ROOT);
     }
 
@@ -112,14 +113,20 @@ public final class AdminCommandBinder {
         String action = action(type);
         AdminCommand command = type.cast(readRecord(type, action, "", fields));
         for (RecordComponent component : type.getRecordComponents()) {
-            // A string component is required unless its record declares it nullable.
-            if (component.getType() == String.class
-                    && !isOptional(component)
-                    && "".equals(componentValue(command, component))) {
+            if (isRequired(component) && "".equals(componentValue(command, component))) {
                 throw missingField(component.getName(), action);
             }
         }
         return command;
+    }
+
+    /** Whether {@link #read} rejects a request that omits this component of a command, or of a record within one. */
+    public static boolean isRequired(RecordComponent component) {
+        Class<?> owner = component.getDeclaringRecord();
+        boolean isCommandString = component.getType() == String.class && AdminCommand.class.isAssignableFrom(owner);
+        return owner.isAnnotationPresent(AllFieldsRequired.class)
+                || (!isOptional(component)
+                        && (isCommandString || RecordReflection.defaultValue(component.getType()) == null));
     }
 
     private static @Nullable Object componentValue(Object instance, RecordComponent component) {

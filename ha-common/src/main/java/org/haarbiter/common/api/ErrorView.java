@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
  * An error response.
  *
  * @param error {@code bad-request}, {@code unauthenticated}, {@code forbidden}, {@code not-found},
- *     {@code too-many-requests}, {@code not-leader}, {@code no-leader}, {@code overloaded}, {@code timeout} or
- *     {@code fault}
+ *     {@code method-not-allowed}, {@code too-many-requests}, {@code not-leader}, {@code no-leader},
+ *     {@code overloaded}, {@code timeout} or {@code internal-error}
  * @param message a message for the operator, including the remedy
  * @param leader the address of the leader's admin API, {@code HOST:PORT}; null if unknown
  */

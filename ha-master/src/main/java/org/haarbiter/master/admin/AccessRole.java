@@ -1,6 +1,10 @@
 package org.haarbiter.master.admin;
 
 import java.util.Locale;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.api.AdminCommandBinder;
 
 /** A caller's role in the admin API. Each role includes the privileges of the roles before it. */
 public enum AccessRole {
@@ -20,6 +24,17 @@ public enum AccessRole {
 
     AccessRole(String withArticle) {
         this.withArticle = withArticle;
+    }
+
+    /** The role that each command requires, by command name. */
+    public static SortedMap<String, AccessRole> byCommand() {
+        TreeMap<String, AccessRole> roles = new TreeMap<>();
+        AdminCommandBinder.typesByAction().forEach((action, type) -> roles.put(action, requiredBy(type)));
+        return roles;
+    }
+
+    static AccessRole requiredBy(Class<?> commandType) {
+        return AdminCommand.AdminOnly.class.isAssignableFrom(commandType) ? ADMIN : OPERATOR;
     }
 
     /** The role's name in settings and token files. */

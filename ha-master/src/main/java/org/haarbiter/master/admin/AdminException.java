@@ -14,8 +14,10 @@ public final class AdminException extends Exception {
         UNAUTHENTICATED("unauthenticated", 401),
         /** The caller is authenticated, but not authorized for this request. */
         FORBIDDEN("forbidden", 403),
-        /** No such group, member or master. */
+        /** No such path, group, member or master. */
         NOT_FOUND("not-found", 404),
+        /** The path exists, but not with this method. */
+        METHOD_NOT_ALLOWED("method-not-allowed", 405),
         /** The client address has exceeded its rate limit. */
         TOO_MANY_REQUESTS("too-many-requests", 429),
         /** Another master is the leader, and its address is known. */

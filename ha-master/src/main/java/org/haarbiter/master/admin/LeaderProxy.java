@@ -28,10 +28,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaderProxy {
     /** The header that requests proxying: the client gets the leader's response instead of a redirect. */
-    static final String RELAY_HEADER = "X-HA-Relay";
+    static final String PROXY_HEADER = "X-HA-Proxy";
 
     /** The header with the original caller's role and name. */
-    private static final String CALLER_HEADER = "X-HA-For";
+    private static final String CALLER_HEADER = "X-HA-Caller";
 
     private static final int CONNECT_TIMEOUT_MILLIS = 1_000;
     private static final int TIMEOUT_MILLIS = 4_000;
@@ -151,7 +151,7 @@ final class LeaderProxy {
             throw AdminException.notLeader(master);
         }
         boolean isPost = request.method().equals("POST");
-        boolean isCommand = request.uri().getPath().equals(AdminServer.COMMANDS_PATH);
+        boolean isCommand = request.uri().getPath().equals(RouteTable.COMMANDS_PATH);
         String query = request.uri().getRawQuery();
         String path = request.uri().getRawPath() + (query == null ? "" : "?" + query);
         HttpURLConnection connection = null;

@@ -75,8 +75,8 @@ final class RemoteClusterClient {
         for (HostPort master : List.copyOf(masters)) {
             HttpURLConnection connection = null;
             try {
-                connection = LeaderProxy.open(tls, master, AdminServer.STATUS_PATH);
-                connection.setRequestProperty(LeaderProxy.RELAY_HEADER, "1");
+                connection = LeaderProxy.open(tls, master, RouteTable.STATUS_PATH);
+                connection.setRequestProperty(LeaderProxy.PROXY_HEADER, "1");
                 connection.setRequestProperty("Accept-Encoding", "gzip");
                 int status = connection.getResponseCode();
                 if (status == 200) {

@@ -15,7 +15,7 @@ class SecurityPageTest {
 
     @Test
     void pageListsRequiredRoleOfEachCommand() throws IOException {
-        String table = AdminServer.requiredRoles().entrySet().stream()
+        String table = AccessRole.byCommand().entrySet().stream()
                 .filter(entry -> entry.getValue() != AccessRole.OPERATOR)
                 .map(entry ->
                         "| `" + entry.getKey() + "` | `" + entry.getValue().label() + "` |\n")

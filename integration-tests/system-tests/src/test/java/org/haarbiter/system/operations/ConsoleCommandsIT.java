@@ -31,7 +31,6 @@ import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.admin.AccessRole;
-import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.testkit.cluster.LoopbackMasters;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.junit.jupiter.api.Tag;
@@ -210,7 +209,7 @@ class ConsoleCommandsIT {
             for (Object element : buttons) {
                 List<?> button = (List<?>) element;
                 AccessRole requiredRole =
-                        Objects.requireNonNull(AdminServer.requiredRoles().get(String.valueOf(button.get(0))));
+                        Objects.requireNonNull(AccessRole.byCommand().get(String.valueOf(button.get(0))));
                 if (requiredRole.compareTo(role) > 0) {
                     assertThat(button.get(1))
                             .as("%s is grey for %s", button, role)
@@ -221,7 +220,7 @@ class ConsoleCommandsIT {
                 }
             }
         }
-        AdminServer.requiredRoles().forEach((action, requiredRole) -> {
+        AccessRole.byCommand().forEach((action, requiredRole) -> {
             if (requiredRole.compareTo(role) > 0) {
                 assertThat(browser.run(
                                 "return import('/console/answers.js').then(its => its.request('/v1/commands', {command: arguments[0]})).then(answer => answer.status)",

@@ -172,7 +172,7 @@ class ConsoleIT {
     private static void verifyDnsRebindingIsRejected(Browser browser, HostPort master) {
         browser.open("http://" + FOREIGN_HOST + ":" + master.port() + "/health");
         assertThat(browser.run("""
-        const act = {method: 'POST', headers: {'X-HA-Arbiter': '1', 'X-HA-Relay': '1'}, body: '{"command":"pause","actor":"x","reason":"x"}'};
+        const act = {method: 'POST', headers: {'X-HA-Arbiter': '1', 'X-HA-Proxy': '1'}, body: '{"command":"pause","actor":"x","reason":"x"}'};
         const all = [fetch('/v1/status?local=true'), fetch('/v1/commands', act), fetch('/v1/plans', act)];
         return Promise.all(all).then(answers => answers.map(each => each.status))""")).isEqualTo(List.of(403L, 403L, 403L));
         assertThat(browser.consoleErrors()).allMatch(message -> message.contains("403"));

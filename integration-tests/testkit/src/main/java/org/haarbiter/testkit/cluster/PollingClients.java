@@ -41,7 +41,7 @@ public final class PollingClients implements AutoCloseable {
         try {
             HttpURLConnection connection =
                     (HttpURLConnection) URI.create(url).toURL().openConnection();
-            connection.setRequestProperty("X-HA-Relay", "1");
+            connection.setRequestProperty("X-HA-Proxy", "1");
             connection.setRequestProperty("Accept-Encoding", "gzip");
             connection.setConnectTimeout(TIMEOUT_MILLIS);
             connection.setReadTimeout(TIMEOUT_MILLIS);
