@@ -3,7 +3,9 @@ package org.haarbiter.agent.daemon;
 import org.haarbiter.agent.engine.EngineContext;
 import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
-import org.haarbiter.agent.engine.mysql.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.common.settings.SettingsSection;
 
@@ -17,8 +19,8 @@ enum EngineKind {
     /** Reads the {@code server} section for this engine. */
     EngineSettings read(SettingsSection section, EngineContext context) {
         return switch (this) {
-            case MYSQL -> new MysqlSettings.Mysql(MysqlSettings.read(section, context));
-            case MARIADB -> new MysqlSettings.Mariadb(MysqlSettings.read(section, context));
+            case MYSQL -> new SqlEngineSettings(SqlDialect.MYSQL, MysqlSettings.read(section, context));
+            case MARIADB -> new SqlEngineSettings(SqlDialect.MARIADB, MysqlSettings.read(section, context));
             case REDIS -> RedisSettings.read(section, context);
             case ELASTICSEARCH -> ElasticsearchSettings.read(section, context);
         };

@@ -8,7 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
-import org.haarbiter.agent.engine.mysql.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;
@@ -126,8 +127,12 @@ class AgentSettingsTest {
                   credentials-file: agent.yaml
                   replication-credentials-file: replication.yaml
                 """;
-        assertThat(read("engine: mysql\n" + server).server()).isInstanceOf(MysqlSettings.Mysql.class);
-        assertThat(read("engine: mariadb\n" + server).server()).isInstanceOf(MysqlSettings.Mariadb.class);
+        assertThat(read("engine: mysql\n" + server).server())
+                .isInstanceOfSatisfying(
+                        SqlEngineSettings.class, sql -> assertThat(sql.dialect()).isEqualTo(SqlDialect.MYSQL));
+        assertThat(read("engine: mariadb\n" + server).server())
+                .isInstanceOfSatisfying(
+                        SqlEngineSettings.class, sql -> assertThat(sql.dialect()).isEqualTo(SqlDialect.MARIADB));
         assertThatThrownBy(() -> read("engine: oracle\n" + server))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("redis");

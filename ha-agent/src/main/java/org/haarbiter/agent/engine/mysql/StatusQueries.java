@@ -2,6 +2,11 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.util.List;
 import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
+import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
+import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Problem;

@@ -1,0 +1,17 @@
+package org.haarbiter.agent.engine.mysql;
+
+import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+
+/** The settings for a MySQL or MariaDB server, and which of the two it is. */
+public record SqlEngineSettings(SqlDialect dialect, MysqlSettings settings) implements EngineSettings {
+    @Override
+    public Engine open() {
+        return switch (dialect) {
+            case MYSQL -> new MysqlEngine(settings);
+            case MARIADB -> new MariadbEngine(settings);
+        };
+    }
+}

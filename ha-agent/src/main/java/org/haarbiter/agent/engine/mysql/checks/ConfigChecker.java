@@ -1,0 +1,223 @@
+package org.haarbiter.agent.engine.mysql.checks;
+
+import java.util.Set;
+import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the periodic checks of the server's settings, accounts and tables, and publishes their latest results. One thread runs the
+ * checks and closes this object; any thread may read or reset the results.
+ */
+public final class ConfigChecker implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ConfigChecker.class);
+
+    /** The errors for a missing privilege: on a database, a table, a column, a procedure, and in general. */
+    private static final Set<Integer> PRIVILEGE_ERRORS =
+            Set.of(1044, 1142, 1143, 1370, MysqlException.MISSING_PRIVILEGE);
+
+    private static final long FREQUENT_CHECK_TIMEOUT_NANOS = 1_000_000_000;
+    public static final long SLOW_CHECK_TIMEOUT_NANOS = 5_000_000_000L;
+
+    private final LocalServer local;
+    private final MysqlSettings settings;
+    private final SqlDialect dialect;
+    private final EngineChecks engineChecks;
+    private final SecondaryDiskMonitor diskMonitor;
+
+    /** The checks that run in every housekeeping round. The slow checks run once a minute. */
+    private final CheckRunner frequentChecks;
+
+    private final CheckRunner slowChecks;
+
+    /** The problem if the server rejected the last login for the checks; otherwise null. */
+    private volatile @Nullable Problem loginProblem;
+
+    /** The configuration that the masters compare with other members'. */
+    private volatile ConfigSnapshot config = ConfigSnapshot.UNKNOWN;
+
+    /** The configuration at the previous check; null before the first. Confined to the housekeeping thread. */
+    private @Nullable ConfigSnapshot previousConfig;
+
+    private volatile ProblemCollector frequentFindings = new ProblemCollector();
+    private volatile ProblemCollector slowFindings = new ProblemCollector();
+
+    /** The checks that depend on the state of one engine. */
+    public interface EngineChecks {
+        /**
+         * Checks the dynamic settings. Reports those that make the server ineligible as a primary, or that would leave
+         * its replicas with incomplete data.
+         */
+        void checkDynamicSettings(CheckRunner checks) throws MysqlException;
+
+        /** Checks the settings that change only with a restart, in the same way. */
+        void checkStaticSettings(CheckRunner checks) throws MysqlException;
+    }
+
+    public ConfigChecker(LocalServer local, EngineChecks engineChecks, SecondaryDiskMonitor diskMonitor) {
+        this.local = local;
+        this.settings = local.settings();
+        this.dialect = local.dialect();
+        this.engineChecks = engineChecks;
+        this.diskMonitor = diskMonitor;
+        this.frequentChecks = new CheckRunner(settings, FREQUENT_CHECK_TIMEOUT_NANOS, this::queryFailed);
+        this.slowChecks = new CheckRunner(settings, SLOW_CHECK_TIMEOUT_NANOS, this::queryFailed);
+    }
+
+    public @Nullable Problem loginProblem() {
+        return loginProblem;
+    }
+
+    public ConfigSnapshot config() {
+        return config;
+    }
+
+    public ProblemCollector frequentFindings() {
+        return frequentFindings;
+    }
+
+    public ProblemCollector slowFindings() {
+        return slowFindings;
+    }
+
+    /** Discards the results, because the server has a new process. */
+    public void reset() {
+        loginProblem = null;
+        config = ConfigSnapshot.UNKNOWN;
+        frequentFindings = new ProblemCollector();
+        slowFindings = new ProblemCollector();
+    }
+
+    /** True if a slow check has timed out without an earlier result, so that {@link #runSlowChecks} should be repeated soon. */
+    public boolean isIncomplete() {
+        return slowChecks.isIncomplete();
+    }
+
+    /** Checks the server's dynamic settings. If the agent cannot log in, the earlier findings are kept. */
+    public void runFrequentChecks(ServerProcess server) throws MysqlException {
+        frequentChecks.startRound(server);
+        try {
+            engineChecks.checkDynamicSettings(frequentChecks);
+        } catch (MysqlException e) {
+            if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
+                throw e;
+            }
+            // The slow checks report a rejected login.
+            LOG.debug("checking the server's dynamic settings", e);
+            return;
+        }
+        ProblemCollector found = frequentChecks.findings();
+        diskMonitor.problems().forEach(found::addProblem);
+        if (local.monitor().server() == server) {
+            frequentFindings = found;
+        }
+    }
+
+    /** Runs the slow checks on a separate session, so that they do not delay time-critical statements. */
+    public void runSlowChecks(ServerProcess server) throws MysqlException {
+        slowChecks.startRound(server);
+        try {
+            slowChecks.runAdvisory(
+                    "durability settings",
+                    (session, deadline, found) ->
+                            found.problems().addAll(DurabilityChecks.run(dialect, session, deadline)));
+            slowChecks.runAdvisory(
+                    "security settings",
+                    (session, deadline, found) ->
+                            found.problems().addAll(SecurityChecks.run(settings, dialect, session, deadline)));
+            slowChecks.runAdvisory(
+                    "init_file",
+                    (session, deadline, found) -> InitFileCheck.check(
+                            session.run(InitFileCheck.SQL, deadline).get(0), found.problems()));
+            slowChecks.runAdvisory(
+                    "directories",
+                    (session, deadline, found) -> ServerDirectories.watch(
+                            session.run(ServerDirectories.SQL, deadline).get(0), diskMonitor));
+            engineChecks.checkStaticSettings(slowChecks);
+            ConfigSnapshot snapshot = checkAccountsAndTables();
+            if (local.monitor().server() == server) {
+                loginProblem = null;
+                slowFindings = slowChecks.findings();
+                if (snapshot != null) {
+                    // Agents check at different times, so replicas may not yet have reported a recent change.
+                    config = previousConfig == null ? snapshot : snapshot.settledSince(previousConfig);
+                    previousConfig = snapshot;
+                }
+            }
+        } catch (MysqlException e) {
+            if (e.kind() != MysqlException.Kind.REJECTED || e.isTooManyConnections()) {
+                throw e;
+            }
+            LOG.debug("checking the server's settings", e);
+            if (local.monitor().server() == server) {
+                loginProblem = MysqlException.ACCOUNT_ERRORS.contains(e.code())
+                        ? loginRejected(e)
+                        : queryFailed("settings", e);
+            }
+        } finally {
+            // Each round also tests that the agent can still log in.
+            slowChecks.disconnect();
+        }
+    }
+
+    /** Returns the configuration that the masters compare; null if the accounts could not be read completely. */
+    private @Nullable ConfigSnapshot checkAccountsAndTables() throws MysqlException {
+        AccountChecks accounts = new AccountChecks(settings, dialect);
+        TableChecks tables = new TableChecks(settings.dataDirectory(), dialect);
+        boolean complete = slowChecks.runAdvisory("accounts", (session, deadline, found) -> {
+            accounts.read(session.run(accounts.sql(), deadline).get(0), session.serverVersion());
+            found.problems().addAll(accounts.problems());
+        });
+        if (complete && accounts.canSeeAccounts()) {
+            complete = slowChecks.runAdvisory("roles", (session, deadline, found) -> {
+                int knownCount = accounts.problems().size();
+                accounts.readRoles(session.run(accounts.rolesSql(), deadline));
+                accounts.problems().stream().skip(knownCount).forEach(found::addProblem);
+            });
+        }
+        // Without SELECT ON mysql.*, the account check has already reported the missing privilege.
+        if (!complete || accounts.canSeeAccounts()) {
+            slowChecks.runAdvisory(
+                    "tables",
+                    (session, deadline, found) -> tables.check(session.run(tables.sql(), deadline), found.problems()));
+        }
+        return complete ? tables.addTo(accounts.configSnapshot()) : null;
+    }
+
+    private Problem loginRejected(MysqlException e) {
+        return Problem.warning(
+                ProblemCode.AGENT_LOGIN_REJECTED,
+                "The server rejects new logins of the agent (" + e.getMessage()
+                        + "). After a restart the agent could not enable writes.",
+                e.code() == MysqlException.ACCESS_DENIED
+                        ? "Correct " + settings.credentialsFile() + " and restart the agent."
+                        : "On the primary, run: ALTER USER "
+                                + SqlLiterals.quote(settings.agent().user())
+                                + "@'localhost' PASSWORD EXPIRE NEVER ACCOUNT UNLOCK");
+    }
+
+    /** The problem of a failed status query. Only a missing privilege has a known remedy; other errors name their own cause. */
+    public Problem queryFailed(String subject, MysqlException e) {
+        String message = "The agent cannot read the server's " + subject + " (" + e.getMessage() + ").";
+        return PRIVILEGE_ERRORS.contains(e.code())
+                ? Problem.warning(ProblemCode.MISSING_PRIVILEGES, message, "Run: " + local.grantSql())
+                : Problem.warning(
+                        ProblemCode.SERVER_QUERY_FAILED, message, "If this persists, check the server's error log.");
+    }
+
+    @Override
+    public void close() {
+        frequentChecks.close();
+        slowChecks.close();
+    }
+}

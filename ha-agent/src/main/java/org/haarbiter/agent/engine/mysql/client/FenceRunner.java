@@ -1,0 +1,186 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.process.ServerProcess;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the steps of a fence on two reserved connections, so that the second step does not wait behind a blocked first one. Deadlines
+ * are {@link System#nanoTime} values. Thread-safe.
+ */
+public final class FenceRunner implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(FenceRunner.class);
+
+    private static final long FENCE_LOGIN_TIMEOUT_NANOS = 100_000_000;
+    private static final long RETRY_DELAY_NANOS = 5_000_000;
+
+    /** How often a fence checks whether its grace period has expired. */
+    private static final long GRACE_POLL_NANOS = 50_000_000;
+
+    private final LocalServer local;
+    private final CommandRunner commands;
+    private final ReconnectingMysqlConnection firstFenceConnection;
+    private final ReconnectingMysqlConnection secondFenceConnection;
+
+    public FenceRunner(LocalServer local, CommandRunner commands) {
+        this.local = local;
+        this.commands = commands;
+        this.firstFenceConnection = new ReconnectingMysqlConnection(local.settings());
+        this.secondFenceConnection = new ReconnectingMysqlConnection(local.settings());
+    }
+
+    public ReconnectingMysqlConnection firstConnection() {
+        return firstFenceConnection;
+    }
+
+    /** The second connection, which also serves statements that must not wait for a blocked command. */
+    public ReconnectingMysqlConnection secondConnection() {
+        return secondFenceConnection;
+    }
+
+    /** The process to fence; null if it has exited. */
+    public @Nullable ServerProcess fenceTarget() throws EngineException {
+        ServerProcess current = local.monitor().requireKnown("fencing");
+        if (current.pollExit() != null) {
+            return null;
+        }
+        long deadline = System.nanoTime() + FENCE_LOGIN_TIMEOUT_NANOS;
+        for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
+            // Usually they are already open. Just after the agent starts, the login time must not count as the server
+            // failing to fence.
+            try {
+                connection.open(current, deadline);
+            } catch (MysqlException e) {
+                LOG.debug("opening a session for a fence", e);
+            }
+        }
+        return current;
+    }
+
+    /**
+     * Attempts a fence statement once. A failure is left to the next escalation step.
+     *
+     * @param step the step's name in the log
+     */
+    public boolean attempt(String step, boolean useFirst, ServerProcess server, String sql, long deadline) {
+        return attempt(step, useFirst, server, new ResumableQuery(sql), deadline);
+    }
+
+    /** The same for a query that the caller may attempt again. */
+    public boolean attempt(String step, boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
+        return attemptWithRetries(step, useFirst, server, query, deadline, GracePeriod.NONE);
+    }
+
+    /**
+     * Attempts a fence statement and retries until the grace period expires, so that a slow server on an overloaded
+     * host can comply.
+     *
+     * @param deadline the attempt lasts at least until then, regardless of the grace period
+     */
+    public boolean attemptWithRetries(
+            String step,
+            boolean useFirst,
+            ServerProcess server,
+            ResumableQuery query,
+            long deadline,
+            GracePeriod gracePeriod) {
+        long start = System.nanoTime();
+        MysqlException error = runFenceQuery(useFirst, server, query, deadline);
+        while (error != null && gracePeriod.remainingNanos() > 0 && server.pollExit() == null) {
+            if (error.kind() != MysqlException.Kind.TIMEOUT) {
+                LockSupport.parkNanos(RETRY_DELAY_NANOS);
+            }
+            error = runFenceQuery(
+                    useFirst,
+                    server,
+                    query,
+                    System.nanoTime() + Math.min(GRACE_POLL_NANOS, gracePeriod.remainingNanos()));
+        }
+        long micros = (System.nanoTime() - start) / 1_000;
+        if (error == null) {
+            LOG.info("{}: done in {} us", step, micros);
+        } else {
+            LOG.warn("{}: {} after {} us", step, error.getMessage(), micros);
+        }
+        return error == null;
+    }
+
+    private @Nullable MysqlException runFenceQuery(
+            boolean useFirst, ServerProcess server, ResumableQuery query, long deadline) {
+        ReconnectingMysqlConnection connection = useFirst ? firstFenceConnection : secondFenceConnection;
+        try {
+            if (connection.isInUse()) {
+                // The agent itself is using the connection; that delay must not count against the server.
+                try (ReconnectingMysqlConnection tempConnection = new ReconnectingMysqlConnection(local.settings())) {
+                    tempConnection.run(server, query, deadline);
+                    return null;
+                }
+            }
+            try {
+                connection.run(server, query, deadline);
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.CONNECTION_LOST || server.pollExit() != null) {
+                    throw e;
+                }
+                connection.run(server, query, deadline);
+            }
+            return null;
+        } catch (MysqlException e) {
+            return e;
+        }
+    }
+
+    /**
+     * Kills a server that may be writable, as the last step of a fence. A server that was last seen fenced, such as one
+     * that is starting, is not killed for being slow; the fence is retried instead.
+     */
+    public void killUnlessFenced(ServerProcess target, String reason) throws EngineException {
+        local.monitor().writability().throwIfFenced(reason);
+        local.kill(target, reason);
+    }
+
+    /**
+     * Kills any pending fence statement, then checks the lease one last time before writes are enabled. Such a
+     * statement may still be blocked by unacknowledged commits. Enabling writes releases them, and the statement would
+     * then fence the server again.
+     */
+    public void requireLease(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
+        String operation = "killing a pending fence statement";
+        for (ReconnectingMysqlConnection connection : List.of(firstFenceConnection, secondFenceConnection)) {
+            if (connection.isPending()) {
+                commands.run(operation, "KILL QUERY " + connection.connectionId(), deadline);
+                try {
+                    connection.drainPending(local.process(), deadline);
+                } catch (MysqlException e) {
+                    throw commands.failure(operation, e);
+                }
+            }
+        }
+        // Checked last: a fence that started meanwhile has revoked the lease.
+        if (!leaseValid.getAsBoolean()) {
+            throw new EngineException("cannot enable writes: the lease for epoch " + request.epoch() + " has expired");
+        }
+    }
+
+    public @Nullable List<QueryResult> queryOrNull(String step, ServerProcess server, String sql, long deadline) {
+        try {
+            return secondFenceConnection.run(server, sql, deadline);
+        } catch (MysqlException e) {
+            LOG.warn("{}: {}", step, e.getMessage());
+            return null;
+        }
+    }
+
+    @Override
+    public void close() {
+        firstFenceConnection.close();
+        secondFenceConnection.close();
+    }
+}

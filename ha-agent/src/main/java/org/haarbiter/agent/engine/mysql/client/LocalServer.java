@@ -1,0 +1,178 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+import java.io.IOException;
+import java.net.ConnectException;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.probe.ServerMonitor;
+import org.haarbiter.agent.engine.probe.ServerProbe;
+import org.haarbiter.agent.process.ConnectionReset;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.agent.process.SqlProcessLocator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The agent's local database server: its process, its socket and its TCP connections. Thread-safe. */
+public final class LocalServer {
+    private static final Logger LOG = LoggerFactory.getLogger(LocalServer.class);
+
+    private final MysqlSettings settings;
+    private final SqlDialect dialect;
+    private final SqlProcessLocator locator;
+    private final ConnectionReset connectionReset;
+    private final ExitHandler exitHandler;
+    private final ServerMonitor<ServerProcess> monitor;
+    private volatile boolean adopted;
+
+    /** Creates the handle of a server that need not run yet. The probe is not called before the first observation. */
+    public LocalServer(MysqlSettings settings, SqlDialect dialect, ServerProbe<ServerProcess> probe) {
+        this.settings = settings;
+        this.dialect = dialect;
+        this.locator = new SqlProcessLocator(settings.socket(), settings.dataDirectory());
+        this.connectionReset = new ConnectionReset(settings.address());
+        this.exitHandler =
+                new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
+        this.monitor = new ServerMonitor<>(
+                settings.address(),
+                probe,
+                settings.timeouts().probeTimeoutMillis(),
+                settings.timeouts().busyTimeoutMillis());
+    }
+
+    public MysqlSettings settings() {
+        return settings;
+    }
+
+    public SqlDialect dialect() {
+        return dialect;
+    }
+
+    public SqlProcessLocator locator() {
+        return locator;
+    }
+
+    public ConnectionReset connectionReset() {
+        return connectionReset;
+    }
+
+    public ExitHandler exitHandler() {
+        return exitHandler;
+    }
+
+    public ServerMonitor<ServerProcess> monitor() {
+        return monitor;
+    }
+
+    /** The GRANT statements that give the agent's account everything it needs. */
+    public String grantSql() {
+        return dialect.grantSql(settings.agent().user());
+    }
+
+    /**
+     * The server process that commands go to.
+     *
+     * @throws EngineException if the process is unknown or has exited
+     */
+    public ServerProcess process() throws EngineException {
+        return monitor.requireAlive();
+    }
+
+    public void markAdopted() {
+        adopted = true;
+    }
+
+    /** True if probes and housekeeping may change the server. */
+    public boolean isAdopted() {
+        return adopted;
+    }
+
+    /** True if a process serves the data directory, or if that cannot be determined. */
+    public boolean isRunning() {
+        try {
+            return locator.findByDataDirectory() > 0;
+        } catch (IOException e) {
+            LOG.warn("cannot check whether the server is running: {}", e.toString());
+            return true;
+        }
+    }
+
+    /** Connects to the socket, unless that would make systemd start a server that is stopped or stopping. */
+    public MysqlConnection connectSocket() throws IOException {
+        ServerProcess current = monitor.server();
+        if (current != null && current.pollExit() == null) {
+            if (current.hasClosedInheritedListener()) {
+                throw new ConnectException("process " + current.pid() + " no longer listens on " + settings.socket());
+            }
+        } else if (locator.listensWithoutServer(current == null || current.hasFullyExited() ? -1 : current.pid())) {
+            throw new ConnectException("another process listens on " + settings.socket()
+                    + ", and no mysqld or mariadbd for it runs in the agent's pid namespace");
+        }
+        return MysqlConnection.connect(
+                settings.socket(), settings.agent().user(), settings.agent().password());
+    }
+
+    /**
+     * The pid of the server at the other end of a logged-in session.
+     *
+     * @throws IOException if no process can be verified as that server
+     */
+    public int pidOf(MysqlConnection session, long deadlineNanos) throws IOException, MysqlException {
+        int peerPid = session.peerPid();
+        if (SqlProcessLocator.isServer(peerPid)) {
+            return peerPid;
+        }
+        String pidFile =
+                session.run("SELECT @@global.pid_file", deadlineNanos).get(0).text(0, 0);
+        int pid = locator.findByPidFile(pidFile);
+        if (pid < 0) {
+            throw new IOException("the server's process cannot be identified: " + settings.socket()
+                    + " was not created by a visible mysqld or mariadbd, and " + pidFile
+                    + " does not identify one that uses "
+                    + settings.dataDirectory()
+                    + ". Check data-directory, and run the agent as the server's user and in its pid namespace");
+        }
+        return pid;
+    }
+
+    /** A new, separate session with the process that serves the socket now. */
+    public MysqlConnection openSession(long deadlineNanos) throws MysqlException {
+        MysqlConnection session;
+        try {
+            session = connectSocket();
+        } catch (IOException e) {
+            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+        }
+        try {
+            session.login(deadlineNanos);
+            session.run(ReconnectingMysqlConnection.INIT_SQL, deadlineNanos);
+            return session;
+        } catch (MysqlException e) {
+            session.close();
+            throw e;
+        }
+    }
+
+    public void kill(ServerProcess target, String reason) throws EngineException {
+        exitHandler.kill(target, reason);
+    }
+
+    public int resetConnections() {
+        return connectionReset.reset();
+    }
+
+    /**
+     * Resets the server's outgoing connections to a remote port. Returns their number, or -1 if the agent cannot reset
+     * connections.
+     */
+    public int resetOutgoing(int port, ServerProcess server) {
+        int count = connectionReset.resetOutgoing(port, server);
+        if (count > 0) {
+            LOG.info("reset {} connections from the server to port {}", count, port);
+        }
+        return count;
+    }
+
+    public boolean canResetConnections() {
+        return connectionReset.unavailable() == null;
+    }
+}

@@ -1,0 +1,85 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+import java.util.Set;
+import org.haarbiter.common.model.text.TextSanitizer;
+
+/**
+ * The failure of a statement. The message is safe to display: it never contains the statement, which may hold a
+ * password. The caller adds the name of the step. Server text may come from another host, so it is sanitized and cannot
+ * inject lines.
+ */
+public final class MysqlException extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    /** The error code for a wrong password or an unknown account. */
+    public static final int ACCESS_DENIED = 1045;
+
+    /** The error codes for a rejected account: access denied, an expired password, or a locked account. */
+    public static final Set<Integer> ACCOUNT_ERRORS = Set.of(ACCESS_DENIED, 1820, 1862, 3118, 4151);
+
+    public static final int LOCK_WAIT_TIMEOUT = 1205;
+    public static final int MISSING_PRIVILEGE = 1227;
+
+    private static final int TOO_MANY_CONNECTIONS = 1040;
+    private static final int TOO_MANY_USER_CONNECTIONS = 1203;
+
+    /** The kinds of failure, each of which implies a different server state. */
+    public enum Kind {
+        /** The server returned an error. */
+        REJECTED,
+        /** No response yet. The statement is still pending, and its response can be awaited again. */
+        TIMEOUT,
+        /** The connection was closed. */
+        CONNECTION_LOST
+    }
+
+    private final Kind kind;
+    private final int code;
+
+    private MysqlException(Kind kind, int code, String message) {
+        super(TextSanitizer.sanitize(message), null, false, false);
+        this.kind = kind;
+        this.code = code;
+    }
+
+    public static MysqlException rejected(int code, String message) {
+        return new MysqlException(Kind.REJECTED, code, "error " + code + ": " + message);
+    }
+
+    /** The exception for a server that responds but has failed verification. */
+    static MysqlException untrusted(String reason) {
+        return new MysqlException(Kind.REJECTED, 0, reason);
+    }
+
+    public static MysqlException timeout() {
+        return new MysqlException(Kind.TIMEOUT, 0, "timed out");
+    }
+
+    public static MysqlException timeout(String reason) {
+        return new MysqlException(Kind.TIMEOUT, 0, "timed out: " + reason);
+    }
+
+    public static MysqlException connectionLost(String message) {
+        return new MysqlException(Kind.CONNECTION_LOST, 0, message);
+    }
+
+    public Kind kind() {
+        return kind;
+    }
+
+    /** The server's error code; 0 if there is none. */
+    public int code() {
+        return code;
+    }
+
+    /** True if the server rejected the login because of a connection limit. */
+    public boolean isTooManyConnections() {
+        return code == TOO_MANY_CONNECTIONS || code == TOO_MANY_USER_CONNECTIONS;
+    }
+
+    /** Describes an {@link #isTooManyConnections} error, with its remedy. */
+    public String connectionLimitMessage() {
+        return "it rejects new connections, including the agent's (" + getMessage() + "): raise "
+                + (code == TOO_MANY_CONNECTIONS ? "max_connections" : "max_user_connections");
+    }
+}

@@ -1,0 +1,55 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+import java.io.IOException;
+import org.haarbiter.agent.process.UnixSocket;
+
+/** The byte stream between the agent and the local server. Deadlines are {@link System#nanoTime} values. */
+interface MysqlTransport extends AutoCloseable {
+    /**
+     * Reads the available bytes.
+     *
+     * @return the number of bytes read; 0 if the deadline passed before any arrived
+     * @throws java.io.EOFException at the end of the stream
+     */
+    int read(byte[] buffer, int offset, int length, long deadlineNanos) throws IOException;
+
+    /** Writes everything. */
+    void write(byte[] buffer, int length, long deadlineNanos) throws IOException;
+
+    /** The pid of the process at the other end. */
+    int peerPid() throws IOException;
+
+    /** Unblocks any thread that is waiting on this transport. */
+    void shutdown();
+
+    @Override
+    void close();
+
+    /** A Unix socket connection to the local server. */
+    record Local(UnixSocket socket) implements MysqlTransport {
+        @Override
+        public int read(byte[] buffer, int offset, int length, long deadlineNanos) throws IOException {
+            return socket.read(buffer, offset, length, deadlineNanos);
+        }
+
+        @Override
+        public void write(byte[] buffer, int length, long deadlineNanos) throws IOException {
+            socket.write(buffer, length, deadlineNanos);
+        }
+
+        @Override
+        public int peerPid() throws IOException {
+            return socket.peerPid();
+        }
+
+        @Override
+        public void shutdown() {
+            socket.shutdown();
+        }
+
+        @Override
+        public void close() {
+            socket.close();
+        }
+    }
+}

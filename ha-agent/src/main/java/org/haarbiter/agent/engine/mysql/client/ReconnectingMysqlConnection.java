@@ -1,0 +1,170 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import org.haarbiter.agent.process.ServerProcess;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A dedicated long-lived session that reconnects after a lost connection or a server restart. Thread-safe: callers are
+ * serialized, each within its own deadline.
+ */
+public final class ReconnectingMysqlConnection implements AutoCloseable {
+    /**
+     * Initializes each session. The agent must not wait for a lock for the server's default of a year, and a session
+     * that is reserved for fencing must not be closed for being idle.
+     */
+    static final String INIT_SQL = "SET SESSION lock_wait_timeout=1, SESSION wait_timeout=31536000";
+
+    private final MysqlSettings settings;
+    private final ReentrantLock lock = new ReentrantLock();
+    private volatile @Nullable MysqlConnection session;
+    private volatile String instance = "";
+    private volatile long connectionId;
+
+    /** A task that uses the session. */
+    @FunctionalInterface
+    public interface SessionTask<T> {
+        T apply(MysqlConnection session) throws MysqlException;
+    }
+
+    public ReconnectingMysqlConnection(MysqlSettings settings) {
+        this.settings = settings;
+    }
+
+    /** Runs the statements once any pending response has arrived. */
+    public List<QueryResult> run(ServerProcess server, String sql, long deadlineNanos) throws MysqlException {
+        return withSession(server, deadlineNanos, s -> s.run(sql, deadlineNanos));
+    }
+
+    /** Runs the query, or resumes the wait for its response. */
+    public List<QueryResult> run(ServerProcess server, ResumableQuery query, long deadlineNanos) throws MysqlException {
+        return withSession(server, deadlineNanos, s -> s.run(query, deadlineNanos));
+    }
+
+    public <T> T withSession(ServerProcess server, long deadlineNanos, SessionTask<T> task) throws MysqlException {
+        try {
+            if (!lock.tryLock(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+                throw MysqlException.timeout("the server has not responded to an earlier command");
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw MysqlException.timeout("the agent is being stopped");
+        }
+        try {
+            MysqlConnection current = ensureSession(server, deadlineNanos);
+            try {
+                return task.apply(current);
+            } catch (MysqlException e) {
+                if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
+                    disconnect();
+                }
+                throw e;
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Opens the session if it was never opened for this server process. Sends nothing on an open session. */
+    public void open(ServerProcess server, long deadlineNanos) throws MysqlException {
+        if (!instance.equals(server.instance())) {
+            withSession(server, deadlineNanos, s -> instance);
+        }
+    }
+
+    /** Opens the session if necessary, and pings the server. Does nothing while the session is in use. */
+    public void keepAlive(ServerProcess server, long deadlineNanos) throws MysqlException {
+        if (lock.tryLock()) {
+            try {
+                withSession(server, deadlineNanos, s -> s.run("DO 0", deadlineNanos));
+            } finally {
+                lock.unlock();
+            }
+        }
+    }
+
+    /** True if a thread is using the session. */
+    boolean isInUse() {
+        return lock.isLocked();
+    }
+
+    /** True if the response to the last request is pending. */
+    public boolean isPending() {
+        MysqlConnection current = session;
+        return current != null && current.isPending();
+    }
+
+    /** Waits until no response is pending. */
+    public void drainPending(ServerProcess server, long deadlineNanos) throws MysqlException {
+        withSession(server, deadlineNanos, s -> {
+            s.drainPending(deadlineNanos);
+            return instance;
+        });
+    }
+
+    /** The server's ID of the newest session; 0 before the first. */
+    public long connectionId() {
+        return connectionId;
+    }
+
+    private MysqlConnection ensureSession(ServerProcess server, long deadlineNanos) throws MysqlException {
+        MysqlConnection current = session;
+        if (current != null && instance.equals(server.instance())) {
+            return current;
+        }
+        disconnect();
+        if (server.isIndirect() && (server.pollExit() != null || server.hasClosedInheritedListener())) {
+            throw MysqlException.connectionLost(
+                    "process " + server.pid() + " no longer listens on " + settings.socket());
+        }
+        MysqlConnection newSession;
+        try {
+            newSession = MysqlConnection.connect(
+                    settings.socket(), settings.agent().user(), settings.agent().password());
+        } catch (IOException e) {
+            throw MysqlException.connectionLost(String.valueOf(e.getMessage()));
+        }
+        try {
+            if (!server.isIndirect() && newSession.peerPid() != server.pid()) {
+                throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
+            }
+            newSession.login(deadlineNanos);
+            newSession.run(INIT_SQL, deadlineNanos);
+            // The socket outlives the process, so the response is known to be from this process only if it is still
+            // running.
+            if (server.isIndirect() && server.pollExit() != null) {
+                throw MysqlException.connectionLost("another process serves " + settings.socket() + " now");
+            }
+        } catch (MysqlException | IOException e) {
+            newSession.close();
+            throw e instanceof MysqlException cause
+                    ? cause
+                    : MysqlException.connectionLost(String.valueOf(e.getMessage()));
+        }
+        session = newSession;
+        instance = server.instance();
+        connectionId = newSession.connectionId();
+        return newSession;
+    }
+
+    private void disconnect() {
+        MysqlConnection current = session;
+        session = null;
+        if (current != null) {
+            current.close();
+        }
+    }
+
+    @Override
+    public void close() {
+        lock.lock();
+        try {
+            disconnect();
+        } finally {
+            lock.unlock();
+        }
+    }
+}

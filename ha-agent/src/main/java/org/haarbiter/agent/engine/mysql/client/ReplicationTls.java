@@ -1,0 +1,56 @@
+package org.haarbiter.agent.engine.mysql.client;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The TLS settings of a replica's connection to its source. A manually configured channel keeps its own settings when
+ * it is repointed, except with {@link Mode#VERIFIED}.
+ *
+ * @param mode the TLS mode
+ * @param caFile a file, readable by the server, with the CAs that may sign a source's certificate; null except with
+ *     {@link Mode#VERIFIED}
+ */
+public record ReplicationTls(Mode mode, @Nullable String caFile) {
+
+    /** The TLS modes. */
+    public enum Mode {
+        /**
+         * The server's default. MySQL 9 requires encryption but verifies nothing, and reads the system's entire CA
+         * bundle on each connect (measured: 15 ms of CPU time). MariaDB does not encrypt.
+         */
+        SERVER_DEFAULT,
+        /** No encryption. */
+        DISABLED,
+        /**
+         * Encrypted. The source's certificate must be signed by a CA in the file and match the host of the source's
+         * {@code address}. Without this, any server at that address obtains the replication password.
+         */
+        VERIFIED
+    }
+
+    /** No encryption. */
+    public static final ReplicationTls NONE = new ReplicationTls(Mode.DISABLED, null);
+
+    /** Checks that a CA file is given if and only if the mode requires one. */
+    public ReplicationTls {
+        if ((mode == Mode.VERIFIED) != (caFile != null)) {
+            throw new IllegalArgumentException("replication-ca-file: " + caFile
+                    + " (must be given with replication-tls: verified, and only with it)");
+        }
+    }
+
+    /**
+     * The CHANGE REPLICATION SOURCE or CHANGE MASTER options for each new source, with a leading comma; empty for none.
+     */
+    public String sourceOptions(String prefix) {
+        return mode == Mode.VERIFIED
+                ? ", " + prefix + "_SSL=1, " + prefix + "_SSL_VERIFY_SERVER_CERT=1, " + prefix + "_SSL_CA="
+                        + SqlLiterals.quote(String.valueOf(caFile))
+                : "";
+    }
+
+    /** The additional options for a new channel. */
+    public String newChannelOptions(String prefix) {
+        return mode == Mode.DISABLED ? ", " + prefix + "_SSL=0" : "";
+    }
+}

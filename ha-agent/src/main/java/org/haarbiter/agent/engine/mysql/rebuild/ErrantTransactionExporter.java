@@ -1,0 +1,210 @@
+package org.haarbiter.agent.engine.mysql.rebuild;
+
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.jspecify.annotations.Nullable;
+
+/** Exports errant transactions from the binary logs to a file. The file is created atomically. */
+public final class ErrantTransactionExporter {
+    private static final String OPERATION = "exporting the errant transactions";
+    private static final FileAttribute<Set<PosixFilePermission>> DIRECTORY_PERMISSIONS =
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+    private static final FileAttribute<Set<PosixFilePermission>> FILE_PERMISSIONS =
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+
+    /** Reads only the first events of a binary log, which hold the GTID state before its first transaction. */
+    private static final String[] HEADER_OPTIONS = {"--stop-position=1024"};
+
+    private static final int MAX_LINE_PREFIX = 200;
+
+    private final ExternalTools tools;
+    private final Selection selection;
+
+    /** The transactions to export, and how to recognize them in the program's output. */
+    public interface Selection {
+        /** The program that reads binary logs. */
+        String program();
+
+        /** The options that make the program print exactly these transactions, with row data. */
+        List<String> options();
+
+        /** A stable key that identifies this set of transactions. */
+        String key();
+
+        /** The GTID state before a log, parsed from its first lines; null if they do not contain it. */
+        @Nullable
+        String previousGtids(List<String> lines);
+
+        /** True if none of these transactions precedes a log that starts with this GTID state. */
+        boolean isDisjointFrom(String previousGtids);
+
+        /** The GTID of the transaction that begins with this line; null for any other line. */
+        @Nullable
+        String parseGtid(String line);
+
+        /** The replication domain that a GTID belongs to. */
+        String domain(String gtid);
+
+        /** Checks that all errant transactions were found, and returns their positions. */
+        String verifiedPositions(Summary summary) throws EngineException;
+    }
+
+    /** A file's contents: the number of transactions, and the first and the last GTID of each domain. */
+    static final class Summary {
+        private long transactions;
+        private final Map<String, String> first = new TreeMap<>();
+        private final Map<String, String> last = new TreeMap<>();
+
+        long transactions() {
+            return transactions;
+        }
+
+        Map<String, String> first() {
+            return first;
+        }
+
+        public Map<String, String> last() {
+            return last;
+        }
+
+        public void add(String domain, String gtid) {
+            transactions++;
+            first.putIfAbsent(domain, gtid);
+            last.put(domain, gtid);
+        }
+    }
+
+    public ErrantTransactionExporter(ExternalTools tools, Selection selection) {
+        this.tools = tools;
+        this.selection = selection;
+    }
+
+    /**
+     * Creates the export file, unless it already exists.
+     *
+     * @param serverId the server's id, used in the file name
+     * @param logs the server's binary logs, oldest first
+     */
+    public ErrantTransactions export(String serverId, List<Path> logs, Path directory, long deadlineNanos)
+            throws EngineException {
+        Path file = directory.resolve("errant-" + serverId + "-" + digest(selection.key()) + ".sql");
+        Path partialFile = directory.resolve(file.getFileName() + ".part");
+        try {
+            if (!Files.exists(file)) {
+                Files.createDirectories(directory, DIRECTORY_PERMISSIONS);
+                Files.deleteIfExists(partialFile);
+                Files.createFile(partialFile, FILE_PERMISSIONS);
+                write(serverId, logs, partialFile, deadlineNanos);
+                selection.verifiedPositions(summarize(partialFile));
+                DurableFiles.syncFile(partialFile);
+                Files.move(partialFile, file, StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.syncDirectory(directory);
+            }
+            Summary summary = summarize(file);
+            return new ErrantTransactions(
+                    file, selection.verifiedPositions(summary), summary.transactions(), Files.size(file));
+        } catch (IOException e) {
+            throw new EngineException(OPERATION + " in " + directory + ": " + e, e);
+        } finally {
+            ExternalTools.deleteQuietly(partialFile);
+        }
+    }
+
+    private void write(String serverId, List<Path> logs, Path partialFile, long deadlineNanos)
+            throws EngineException, IOException {
+        Path program = tools.find(selection.program());
+        Files.writeString(
+                partialFile,
+                "# Transactions of server " + serverId + " that the primary didn't have: " + selection.key() + "\n",
+                StandardCharsets.UTF_8,
+                StandardOpenOption.APPEND);
+        List<String> command = new ArrayList<>();
+        command.add(program.toString());
+        command.addAll(selection.options());
+        for (Path log : relevantLogs(program, logs, deadlineNanos)) {
+            command.add(log.toString());
+        }
+        ExternalTools.run(OPERATION, command, partialFile, deadlineNanos);
+    }
+
+    /** The logs from the newest one that no errant transaction precedes; all logs if there is no such log. */
+    private List<Path> relevantLogs(Path program, List<Path> logs, long deadlineNanos)
+            throws EngineException, IOException {
+        for (int i = logs.size() - 1; i > 0; i--) {
+            Path output = ExternalTools.createTempFile("log");
+            try {
+                List<String> command = new ArrayList<>(List.of(program.toString()));
+                command.addAll(List.of(HEADER_OPTIONS));
+                command.add(logs.get(i).toString());
+                ExternalTools.run(OPERATION + ": reading " + logs.get(i), command, output, deadlineNanos);
+                String previousGtids = selection.previousGtids(Files.readAllLines(output, StandardCharsets.ISO_8859_1));
+                if (previousGtids != null && selection.isDisjointFrom(previousGtids)) {
+                    return logs.subList(i, logs.size());
+                }
+            } finally {
+                ExternalTools.deleteQuietly(output);
+            }
+        }
+        return logs;
+    }
+
+    /** Counts the transactions in the file. A line can be as long as a row, so only its prefix is buffered. */
+    private Summary summarize(Path file) throws IOException {
+        Summary summary = new Summary();
+        StringBuilder linePrefix = new StringBuilder(MAX_LINE_PREFIX);
+        byte[] chunk = new byte[1 << 16];
+        try (InputStream in = new BufferedInputStream(Files.newInputStream(file), 1 << 16)) {
+            for (int count = in.read(chunk); count >= 0; count = in.read(chunk)) {
+                for (int i = 0; i < count; i++) {
+                    if (chunk[i] == '\n') {
+                        processLine(linePrefix, summary);
+                    } else if (linePrefix.length() < MAX_LINE_PREFIX) {
+                        linePrefix.append((char) (chunk[i] & 0xff));
+                    }
+                }
+            }
+        }
+        processLine(linePrefix, summary);
+        return summary;
+    }
+
+    private void processLine(StringBuilder linePrefix, Summary summary) {
+        // Fast path: a GTID line starts with one of these characters, and most other lines do not.
+        if (!linePrefix.isEmpty() && (linePrefix.charAt(0) == '#' || linePrefix.charAt(0) == 'S')) {
+            String gtid = selection.parseGtid(linePrefix.toString());
+            if (gtid != null) {
+                summary.add(selection.domain(gtid), gtid);
+            }
+        }
+        linePrefix.setLength(0);
+    }
+
+    private static String digest(String text) {
+        try {
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
+            return HexFormat.of().formatHex(hash, 0, 6);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("this JVM does not support SHA-256", e);
+        }
+    }
+}

@@ -1,0 +1,406 @@
+package org.haarbiter.agent.engine.mysql.rebuild;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Replaces a MySQL server's data with the clone plugin. The server drops its data, clones the donor's, exits and is
+ * restarted by its supervisor. Offline mode keeps clients out throughout, because the plugin does not run on a
+ * read-only server.
+ */
+public final class MysqlClone {
+    private static final Logger LOG = LoggerFactory.getLogger(MysqlClone.class);
+
+    private static final long POLL_NANOS = 500_000_000;
+    private static final long PROGRESS_TIMEOUT_NANOS = 2_000_000_000L;
+    private static final long STATEMENT_TIMEOUT_NANOS = 10_000_000_000L;
+
+    /**
+     * A clone that stalls for this long is aborted. The server itself retries a failed donor for 5 minutes (MySQL 9.7).
+     */
+    private static final long STALL_TIMEOUT_NANOS = 15_000_000_000L;
+
+    /**
+     * The time to wait for a killed clone statement. The server notices the kill only between two attempts to reach the donor, 5 s
+     * apart.
+     */
+    private static final long KILL_TIMEOUT_NANOS = 30_000_000_000L;
+
+    /**
+     * How long the agent waits for a supervisor to restart the server after a clone, before it starts the server
+     * itself.
+     */
+    private static final long SUPERVISOR_GRACE_NANOS = 10_000_000_000L;
+
+    private static final int NO_SUPERVISOR = 3707;
+
+    private static final String STATUS_SQL =
+            "SELECT BEGIN_TIME, STATE, ERROR_NO, ERROR_MESSAGE, GTID_EXECUTED FROM performance_schema.clone_status";
+    private static final String STAGES_SQL =
+            "SELECT STAGE, STATE, ESTIMATE, DATA FROM performance_schema.clone_progress";
+
+    private final RebuildCoordinator rebuilds;
+    private final LocalServer local;
+    private final ReplicationControl replication;
+    private final MysqlSettings settings;
+    private final HostPort donor;
+    private final ProgressListener progress;
+    private final long deadline;
+    private final String operation;
+
+    /** The channels that an operator has configured to external sources. */
+    private final List<UnmanagedChannels.Channel> unmanagedChannels;
+
+    /** The server's executed GTIDs before the clone. */
+    private String gtidsBeforeClone = "";
+
+    /** True if an earlier attempt may have dropped the data. */
+    private boolean previouslyStarted;
+
+    /** The changes to replication that a clone requires of the engine. */
+    public interface ReplicationControl {
+        /** Stops replication permanently. Only for a server whose data is about to be replaced. */
+        void stopReplicationIfAny(String operation, long deadline) throws EngineException;
+
+        /** Resets all channels, whose settings were cloned from the donor. */
+        void resetAllChannels(MysqlConnection session, long deadline) throws MysqlException;
+    }
+
+    /** The status of the server's last clone. An empty start time means that no clone was ever begun. */
+    private record Status(String beginTime, String state, String error, String gtids) {
+        static Status read(QueryResult rows) {
+            return rows.isEmpty()
+                    ? new Status("", "", "", "")
+                    : new Status(
+                            rows.text(0, "BEGIN_TIME"),
+                            rows.text(0, "STATE"),
+                            rows.text(0, "ERROR_NO") + ": " + rows.text(0, "ERROR_MESSAGE"),
+                            rows.text(0, "GTID_EXECUTED"));
+        }
+
+        boolean completedSince(String previousBeginTime) {
+            return !beginTime.isEmpty() && !beginTime.equals(previousBeginTime) && state.equals("Completed");
+        }
+    }
+
+    public MysqlClone(
+            RebuildCoordinator rebuilds,
+            ReplicationControl replication,
+            HostPort donor,
+            ProgressListener progress,
+            long deadlineNanos) {
+        this.rebuilds = rebuilds;
+        this.local = rebuilds.local();
+        this.replication = replication;
+        this.settings = local.settings();
+        this.donor = donor;
+        this.progress = progress;
+        this.deadline = deadlineNanos;
+        this.operation = "rebuilding from " + donor;
+        this.unmanagedChannels = rebuilds.unmanagedChannels().current();
+    }
+
+    public void run() throws EngineException {
+        String uuid;
+        int oldPid = -1;
+        try (MysqlConnection session = connect()) {
+            uuid = session.run("SELECT @@server_uuid", statementDeadline())
+                    .get(0)
+                    .text(0, 0);
+            Status lastClone = readStatus(session);
+            RebuildMarker.Content marker = rebuilds.marker().content();
+            previouslyStarted = marker != null;
+            if (marker == null
+                    || !marker.donor().equals(donor.toString())
+                    || !lastClone.completedSince(marker.previousCloneId())) {
+                oldPid = local.pidOf(session, statementDeadline());
+                prepare(session);
+                gtidsBeforeClone = session.run("SELECT @@global.gtid_executed", statementDeadline())
+                        .get(0)
+                        .text(0, 0);
+                writeMarker(lastClone.beginTime());
+                runClone(session);
+            } else {
+                LOG.info("{}: the clone has already completed", operation);
+            }
+        } catch (MysqlException e) {
+            throw rebuilds.commands().failure(operation, e);
+        } catch (IOException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        }
+        finish(uuid, oldPid);
+    }
+
+    /** Runs the non-destructive steps. */
+    private void prepare(MysqlConnection session) throws EngineException, MysqlException {
+        List<QueryResult> results = session.run(
+                "SELECT @@global.read_only, @@global.offline_mode;"
+                        + "SELECT PLUGIN_STATUS FROM information_schema.PLUGINS WHERE PLUGIN_NAME='clone';"
+                        + "SHOW GLOBAL VARIABLES LIKE 'rpl_semi_sync_source_enabled'",
+                statementDeadline());
+        if (results.get(0).text(0, 0).equals("0") && results.get(0).text(0, 1).equals("0")) {
+            throw new EngineException(operation + ": the server is writable (must be fenced)");
+        }
+        if (results.get(1).isEmpty() || !results.get(1).text(0, 0).equals("ACTIVE")) {
+            throw new EngineException(
+                    operation + ": the clone plugin is not loaded: add plugin_load_add=mysql_clone.so to the"
+                            + " configuration file, on the donor too, and run: INSTALL PLUGIN clone SONAME 'mysql_clone.so'");
+        }
+        session.run("SET GLOBAL offline_mode=1; SET GLOBAL super_read_only=1", statementDeadline());
+        replication.stopReplicationIfAny(operation, deadline);
+        if (results.get(2).variable("rpl_semi_sync_source_enabled").equals("ON")) {
+            // The clients are disconnected, so none sees a released commit succeed.
+            session.run("SET GLOBAL rpl_semi_sync_source_enabled=0", statementDeadline());
+        }
+        ReplicationTls tls = settings.replicationTls();
+        session.run(
+                "SET GLOBAL clone_valid_donor_list=" + SqlLiterals.quote(donor.host() + ":" + donor.port())
+                        + ", GLOBAL clone_ssl_ca=" + SqlLiterals.quote(tls.caFile() == null ? "" : tls.caFile()),
+                statementDeadline());
+    }
+
+    private void writeMarker(String previousBeginTime) throws EngineException {
+        try {
+            rebuilds.marker().write(donor, previousBeginTime);
+        } catch (IOException e) {
+            throw new EngineException(
+                    operation + ": nothing was changed: cannot write to the state directory: " + e.getMessage(), e);
+        }
+    }
+
+    /** Runs the clone. Returns when the server has all the data and is exiting, or has exited, to restart with it. */
+    private void runClone(MysqlConnection session) throws EngineException, MysqlException {
+        String sslClause = settings.replicationTls().mode() == ReplicationTls.Mode.VERIFIED ? " REQUIRE SSL" : "";
+        String cloneSql = "CLONE INSTANCE FROM "
+                + SqlLiterals.quote(settings.replication().user()) + "@"
+                + SqlLiterals.quote(donor.host()) + ":" + donor.port() + " IDENTIFIED BY "
+                + SqlLiterals.quote(settings.replication().password()) + sslClause;
+        LOG.warn("{}: dropping all data on this server", operation);
+        for (UnmanagedChannels.Channel channel : unmanagedChannels) {
+            session.run("STOP REPLICA FOR CHANNEL " + SqlLiterals.quote(channel.name()), deadline);
+        }
+        try {
+            session.run("SET GLOBAL offline_mode=1, GLOBAL super_read_only=0, GLOBAL read_only=0", statementDeadline());
+        } catch (MysqlException e) {
+            throw handleFailure(String.valueOf(e.getMessage()));
+        }
+        session.send(cloneSql);
+        long lastProgressNanos = System.nanoTime();
+        long lastBytes = -1;
+        while (true) {
+            try {
+                session.await(System.nanoTime() + POLL_NANOS);
+                return;
+            } catch (MysqlException e) {
+                if (e.kind() == MysqlException.Kind.CONNECTION_LOST || e.code() == NO_SUPERVISOR) {
+                    return;
+                }
+                if (e.kind() == MysqlException.Kind.REJECTED) {
+                    throw handleFailure(String.valueOf(e.getMessage()));
+                }
+            }
+            long now = System.nanoTime();
+            Stage stage = readStage();
+            if (stage == null || !stage.isCopying() || stage.doneBytes() != lastBytes) {
+                lastProgressNanos = now;
+                lastBytes = stage == null ? -1 : stage.doneBytes();
+            }
+            if (stage != null) {
+                progress.onProgress(stage.name(), stage.doneBytes(), stage.totalBytes());
+            }
+            if (now - lastProgressNanos >= STALL_TIMEOUT_NANOS) {
+                throw abort(
+                        session, "no data received from the donor for " + STALL_TIMEOUT_NANOS / 1_000_000_000 + " s");
+            }
+            if (now - deadline >= 0) {
+                throw abort(session, "the clone timed out");
+            }
+        }
+    }
+
+    private record Stage(String name, long doneBytes, long totalBytes) {
+        boolean isCopying() {
+            return name.endsWith("COPY");
+        }
+    }
+
+    /** The clone's progress; null if the server doesn't report it, such as while it restarts. */
+    private @Nullable Stage readStage() {
+        try (MysqlConnection session = local.openSession(System.nanoTime() + PROGRESS_TIMEOUT_NANOS)) {
+            QueryResult stages = session.run(STAGES_SQL, System.nanoTime() + PROGRESS_TIMEOUT_NANOS)
+                    .get(0);
+            String name = "CLONE";
+            long doneBytes = 0;
+            long totalBytes = 0;
+            for (int i = 0; i < stages.size(); i++) {
+                name = stages.text(i, 1).equals("Not Started") ? name : stages.text(i, 0);
+                totalBytes += stages.number(i, "ESTIMATE", 0);
+                doneBytes += stages.number(i, "DATA", 0);
+            }
+            return new Stage(name, doneBytes, totalBytes == 0 ? -1 : totalBytes);
+        } catch (MysqlException e) {
+            LOG.debug("{}: reading the clone progress", operation, e);
+            return null;
+        }
+    }
+
+    private EngineException abort(MysqlConnection session, String reason) {
+        LOG.warn("{}: {}: aborting the clone", operation, reason);
+        try (MysqlConnection killSession = local.openSession(statementDeadline())) {
+            killSession.run("KILL QUERY " + session.connectionId(), statementDeadline());
+            session.await(System.nanoTime() + KILL_TIMEOUT_NANOS);
+            return handleFailure(reason);
+        } catch (MysqlException e) {
+            return switch (e.kind()) {
+                case REJECTED -> handleFailure(reason);
+                case CONNECTION_LOST ->
+                    new EngineException(operation + ": " + reason + "; the server has exited: request another rebuild");
+                case TIMEOUT ->
+                    new EngineException(
+                            operation + ": " + reason
+                                    + "; the CLONE statement cannot be killed: restart the server, then request another rebuild");
+            };
+        }
+    }
+
+    /** Fences the server again after a failed clone. The exception states whether the data was dropped. */
+    private EngineException handleFailure(String reason) {
+        try (MysqlConnection session = local.openSession(statementDeadline())) {
+            session.run("SET GLOBAL super_read_only=1", statementDeadline());
+            List<QueryResult> results = session.run(STAGES_SQL + ";SELECT @@global.gtid_executed", statementDeadline());
+            QueryResult stages = results.get(0);
+            boolean dropped = previouslyStarted || !results.get(1).text(0, 0).equals(gtidsBeforeClone);
+            for (int i = 0; i < stages.size(); i++) {
+                dropped |= stages.text(i, 0).equals("DROP DATA")
+                        && !stages.text(i, 1).equals("Not Started");
+            }
+            if (!dropped) {
+                for (UnmanagedChannels.Channel channel : unmanagedChannels) {
+                    session.run("START REPLICA FOR CHANNEL " + SqlLiterals.quote(channel.name()), statementDeadline());
+                }
+                rebuilds.marker().remove();
+                return new EngineException(operation + ": " + reason + "; this server's data is unchanged");
+            }
+        } catch (MysqlException | IOException e) {
+            LOG.warn("{}: cannot determine the server's state after the failed clone", operation, e);
+        }
+        return new EngineException(
+                operation + ": " + reason + "; this server's data was dropped: request another rebuild");
+    }
+
+    /** Waits for the server to restart, and leaves it fenced and without a source. */
+    private void finish(String uuid, int oldPid) throws EngineException {
+        progress.onProgress("RESTART", 0, -1);
+        try (MysqlConnection session = awaitRestart(oldPid)) {
+            Status status = readStatus(session);
+            RebuildMarker.Content marker = rebuilds.marker().content();
+            if (marker == null || !status.completedSince(marker.previousCloneId())) {
+                throw new EngineException(operation + ": the server has restarted, but its clone state is "
+                        + status.state() + " (" + status.error() + "): request another rebuild");
+            }
+            session.run("SET GLOBAL super_read_only=1; SET GLOBAL offline_mode=1", statementDeadline());
+            replication.resetAllChannels(session, statementDeadline());
+            QueryResult identity = session.run("SELECT @@server_uuid, @@global.gtid_executed", statementDeadline())
+                    .get(0);
+            if (!identity.text(0, 0).equals(uuid)) {
+                throw new EngineException(
+                        operation + ": server_uuid has changed to " + identity.text(0, 0) + " (must be " + uuid + ")");
+            }
+            MysqlGtidSet executed = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse(identity.text(0, 1));
+            if (!executed.covers(PositionKind.MYSQL_GTID.parse(status.gtids()))) {
+                throw new EngineException(operation + ": gtid_executed is " + executed
+                        + " (must include the cloned GTIDs " + status.gtids() + "): request another rebuild");
+            }
+            rebuilds.marker().remove();
+            rebuilds.unmanagedChannels().onLostInRebuild(unmanagedChannels);
+            LOG.info("{}: completed at position {}", operation, executed);
+        } catch (MysqlException e) {
+            throw rebuilds.commands().failure(operation, e);
+        } catch (IOException e) {
+            throw new EngineException(
+                    operation + ": the clone is complete, but the agent cannot write to the state directory: "
+                            + e.getMessage(),
+                    e);
+        }
+    }
+
+    /**
+     * Returns a session with the server once it has restarted with the cloned data.
+     *
+     * @param oldPid the process that ran the clone, which may respond until it exits; -1 if the clone completed in an
+     *     earlier attempt
+     */
+    private MysqlConnection awaitRestart(int oldPid) throws EngineException {
+        long downSinceNanos = 0;
+        boolean startRequested = false;
+        String lastError = "the old process is still running";
+        while (System.nanoTime() - deadline < 0) {
+            try {
+                MysqlConnection session = connect();
+                boolean isNewProcess = false;
+                try {
+                    isNewProcess = local.pidOf(session, statementDeadline()) != oldPid;
+                } finally {
+                    if (!isNewProcess) {
+                        session.close();
+                    }
+                }
+                if (isNewProcess) {
+                    return session;
+                }
+                downSinceNanos = 0;
+            } catch (MysqlException | IOException e) {
+                lastError = String.valueOf(e.getMessage());
+                long now = System.nanoTime();
+                downSinceNanos = downSinceNanos == 0 ? now : downSinceNanos;
+                if (!startRequested && now - downSinceNanos >= SUPERVISOR_GRACE_NANOS && !local.isRunning()) {
+                    startRequested = true;
+                    startServer();
+                }
+            }
+            LockSupport.parkNanos(POLL_NANOS / 5);
+        }
+        throw new EngineException(operation + ": the server has not restarted after the clone (" + lastError
+                + "): start it manually, or with systemd or server.start-command; then request another rebuild, which"
+                + " reuses the clone");
+    }
+
+    private void startServer() throws EngineException {
+        String command = settings.rebuild().startCommand();
+        if (command == null) {
+            LOG.warn("{}: no supervisor has restarted the server, and server.start-command is not set", operation);
+        } else {
+            ExternalTools.runShell(operation + ": server.start-command", command, deadline);
+        }
+    }
+
+    private static Status readStatus(MysqlConnection session) throws MysqlException {
+        return Status.read(session.run(STATUS_SQL, statementDeadline()).get(0));
+    }
+
+    private MysqlConnection connect() throws MysqlException {
+        return local.openSession(statementDeadline());
+    }
+
+    private static long statementDeadline() {
+        return System.nanoTime() + STATEMENT_TIMEOUT_NANOS;
+    }
+}

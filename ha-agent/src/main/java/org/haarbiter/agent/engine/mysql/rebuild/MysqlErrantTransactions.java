@@ -1,0 +1,70 @@
+package org.haarbiter.agent.engine.mysql.rebuild;
+
+import java.util.List;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+
+/** A set of GTIDs in MySQL's binary logs, as {@code mysqlbinlog} prints them. */
+public record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTransactionExporter.Selection {
+    private static final String GTID_NEXT_PREFIX = "SET @@SESSION.GTID_NEXT= '";
+    private static final String GTID_NEXT_AUTOMATIC = GTID_NEXT_PREFIX + "AUTOMATIC'";
+
+    @Override
+    public String program() {
+        return "mysqlbinlog";
+    }
+
+    @Override
+    public List<String> options() {
+        return List.of("--no-defaults", "-vv", "--include-gtids=" + gtids);
+    }
+
+    @Override
+    public String key() {
+        return gtids.toString();
+    }
+
+    @Override
+    public @Nullable String previousGtids(List<String> lines) {
+        StringBuilder set = null;
+        for (String line : lines) {
+            if (line.contains("Previous-GTIDs")) {
+                set = new StringBuilder();
+            } else if (set != null) {
+                if (!line.startsWith("# ") || line.startsWith("# at ")) {
+                    break;
+                }
+                set.append(line.contains("[empty]") ? "" : line.substring(2));
+            }
+        }
+        return set == null ? null : set.toString();
+    }
+
+    @Override
+    public boolean isDisjointFrom(String previousGtids) {
+        return gtids.minus(PositionKind.MYSQL_GTID.parse(previousGtids)).equals(gtids);
+    }
+
+    @Override
+    public @Nullable String parseGtid(String line) {
+        return line.startsWith(GTID_NEXT_PREFIX) && !line.startsWith(GTID_NEXT_AUTOMATIC)
+                ? line.substring(GTID_NEXT_PREFIX.length(), line.indexOf('\'', GTID_NEXT_PREFIX.length()))
+                : null;
+    }
+
+    @Override
+    public String domain(String gtid) {
+        return gtid.substring(0, gtid.lastIndexOf(':'));
+    }
+
+    @Override
+    public String verifiedPositions(ErrantTransactionExporter.Summary summary) throws EngineException {
+        if (summary.transactions() < gtids.transactions()) {
+            throw new EngineException("exporting the errant transactions " + gtids + ": only " + summary.transactions()
+                    + " of " + gtids.transactions() + " are in the binary logs");
+        }
+        return gtids.toString();
+    }
+}

@@ -1,0 +1,178 @@
+package org.haarbiter.agent.engine.mysql.rebuild;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ErrantTransactions;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.agent.engine.mysql.client.CommandRunner;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks whether the local server's data is complete, and admits one rebuild at a time. Data is incomplete during a rebuild, after a
+ * failed one, and after a reset of the binary log. Thread-safe.
+ */
+public final class RebuildCoordinator {
+    private static final Logger LOG = LoggerFactory.getLogger(RebuildCoordinator.class);
+
+    private final LocalServer local;
+    private final CommandRunner commands;
+    private final UnmanagedChannels unmanagedChannels;
+    private final RebuildMarker marker;
+    private final ExternalTools tools;
+
+    /** True while this process runs a rebuild. */
+    private final AtomicBoolean rebuilding = new AtomicBoolean();
+
+    /** An engine's way to replace the data. It writes the marker before it destroys anything, and removes the marker last. */
+    @FunctionalInterface
+    public interface Procedure {
+        void replaceData(HostPort donor, ProgressListener progress, long deadlineNanos) throws EngineException;
+    }
+
+    public RebuildCoordinator(LocalServer local, CommandRunner commands, UnmanagedChannels unmanagedChannels) {
+        this.local = local;
+        this.commands = commands;
+        this.unmanagedChannels = unmanagedChannels;
+        this.marker = new RebuildMarker(local.settings().rebuild().stateDirectory());
+        this.tools = new ExternalTools(local.settings().rebuild().toolsDirectory(), local.dialect());
+    }
+
+    public LocalServer local() {
+        return local;
+    }
+
+    public CommandRunner commands() {
+        return commands;
+    }
+
+    public UnmanagedChannels unmanagedChannels() {
+        return unmanagedChannels;
+    }
+
+    public RebuildMarker marker() {
+        return marker;
+    }
+
+    public ExternalTools tools() {
+        return tools;
+    }
+
+    /**
+     * Runs the procedure on the calling thread.
+     *
+     * @throws EngineException if it fails, if the donor is this server, or if another rebuild is running
+     */
+    public void rebuild(Procedure procedure, HostPort donor, ProgressListener progress, Duration timeout)
+            throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        if (donor.equals(local.settings().address())) {
+            throw new EngineException("rebuilding from " + donor + ": the donor is this server itself");
+        }
+        if (!rebuilding.compareAndSet(false, true)) {
+            throw new EngineException("rebuilding from " + donor + ": a rebuild of this server is already running");
+        }
+        try {
+            procedure.replaceData(donor, progress, deadline);
+        } finally {
+            rebuilding.set(false);
+        }
+    }
+
+    /**
+     * Throws if the server's data is incomplete. For commands that rely on the server's history, or would change the data of a running
+     * rebuild.
+     */
+    public void requireCompleteData(String operation) throws EngineException {
+        Problem problem = rebuildProblem();
+        if (problem != null) {
+            throw new EngineException(operation + ": rejected: " + problem.message()
+                    + (problem.remedy().isEmpty() ? "" : " " + problem.remedy()));
+        }
+    }
+
+    /**
+     * Throws if the server's data is incomplete, but accepts a server whose binary log was reset. For commands that are
+     * safe on such a server, where waiting commits would otherwise block the rebuild.
+     */
+    public void requireDataAllowingLogReset(String operation) throws EngineException {
+        if (isRebuilding() || !marker.isLogReset()) {
+            requireCompleteData(operation);
+        }
+    }
+
+    /** True while this process runs a rebuild. */
+    public boolean isRebuilding() {
+        return rebuilding.get();
+    }
+
+    private @Nullable Problem rebuildProblem() {
+        return marker.problem(isRebuilding());
+    }
+
+    public Observation withRebuildProblem(Observation observation) {
+        Problem problem = rebuildProblem();
+        return problem == null ? observation : observation.asRebuilding(problem);
+    }
+
+    /**
+     * Detects a binary log reset on a writable server. The server then reuses GTIDs for new transactions, which
+     * replicas skip.
+     */
+    public void detectLogReset(@Nullable Observation before, Observation after) {
+        if (before == null
+                || !before.writable()
+                || !after.writable()
+                || !after.fullResponse()
+                || !after.instance().equals(before.instance())
+                || after.applied().equals(before.applied())
+                || after.applied().length() > before.applied().length()
+                || marker.content() != null) {
+            return;
+        }
+        PositionKind kind = local.dialect().capabilities().positionKind();
+        Position lost = kind.parse(before.applied()).lostIn(kind.parse(after.applied()));
+        if (!lost.isEmpty()) {
+            LOG.error(
+                    "the binary log was reset while the server was writable: {} is missing from its position",
+                    lost.abbreviated());
+            try {
+                marker.writeLogReset();
+            } catch (IOException e) {
+                LOG.error("cannot record the binary log reset", e);
+            }
+        }
+    }
+
+    /** Exports everything that the server has logged since its binary log was reset; null if there is nothing. */
+    public @Nullable ErrantTransactions exportResetLogs(String serverId, List<Path> logs, Path directory, long deadline)
+            throws EngineException {
+        Path newest = logs.get(logs.size() - 1);
+        String lastWrite;
+        try {
+            lastWrite = Files.getLastModifiedTime(newest).toString();
+        } catch (IOException e) {
+            throw new EngineException(
+                    "exporting the transactions since the log reset: reading " + newest + ": " + e, e);
+        }
+        ErrantTransactions exported = new ErrantTransactionExporter(
+                        tools,
+                        ResetLogTransactions.of(local.dialect().capabilities().positionKind(), lastWrite))
+                .export(serverId, logs, directory, deadline);
+        return exported.transactions() == 0 ? null : exported;
+    }
+}

@@ -1,0 +1,79 @@
+package org.haarbiter.agent.engine.mysql.replication;
+
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.mysql.client.CommandRunner;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes MASTER_DELAY from a MariaDB replica that an operator has chosen to promote. The delay can change only while
+ * both replication threads are stopped. The server then discards its relay log, including acknowledged writes, unless
+ * it is given a relay log position to resume from. From then on it uses file positions instead of GTIDs, until
+ * {@link #switchToGtid}.
+ */
+public final class MariadbDelay {
+    private static final Logger LOG = LoggerFactory.getLogger(MariadbDelay.class);
+    private static final String OPERATION = "removing the replication delay";
+
+    /** Stops the receiver thread, even if its source does not respond. */
+    @FunctionalInterface
+    public interface ReceiverControl {
+        void stop(String operation, long deadline) throws EngineException;
+    }
+
+    private MariadbDelay() {}
+
+    /**
+     * Removes the delay from a server that must apply everything up to a position. Does nothing if there is no delay,
+     * or if the server has not yet received all those transactions.
+     *
+     * @return whether a delay was removed
+     */
+    public static boolean remove(
+            CommandRunner commands,
+            ReceiverControl receiver,
+            MariadbGtidSet applied,
+            MariadbGtidSet target,
+            long deadline)
+            throws EngineException {
+        QueryResult status =
+                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
+        if (status.isEmpty() || status.number(0, "SQL_Delay", 0) <= 0) {
+            return false;
+        }
+        MariadbGtidSet received = (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(status.text(0, "Gtid_IO_Pos"));
+        if (!applied.union(received).covers(target)) {
+            return false;
+        }
+        LOG.warn("{} of {} s", OPERATION, status.text(0, "SQL_Delay"));
+        receiver.stop(OPERATION, deadline);
+        QueryResult stoppedStatus = commands.run(OPERATION, "STOP SLAVE SQL_THREAD;SHOW SLAVE STATUS", deadline)
+                .get(1);
+        commands.run(
+                OPERATION,
+                "CHANGE MASTER TO MASTER_DELAY=0, RELAY_LOG_FILE="
+                        + SqlLiterals.quote(stoppedStatus.text(0, "Relay_Log_File")) + ", RELAY_LOG_POS="
+                        + stoppedStatus.number(0, "Relay_Log_Pos", 4) + ";START SLAVE SQL_THREAD",
+                deadline);
+        return true;
+    }
+
+    /**
+     * True for a delayed replica. It need not apply its relay log before it is repointed: the candidate has all those
+     * transactions and sends them again.
+     */
+    public static boolean isDelayed(CommandRunner commands, long deadline) throws EngineException {
+        QueryResult status =
+                commands.run(OPERATION, "SHOW SLAVE STATUS", deadline).get(0);
+        return !status.isEmpty() && status.number(0, "SQL_Delay", 0) > 0;
+    }
+
+    /** Switches a server that has applied everything back to GTIDs. The rest of its relay log is dropped. */
+    public static void switchToGtid(CommandRunner commands, long deadline) throws EngineException {
+        commands.run(OPERATION, "STOP SLAVE SQL_THREAD;CHANGE MASTER TO MASTER_USE_GTID=slave_pos", deadline);
+    }
+}

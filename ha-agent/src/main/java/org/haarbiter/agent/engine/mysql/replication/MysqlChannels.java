@@ -1,0 +1,47 @@
+package org.haarbiter.agent.engine.mysql.replication;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+
+/** MySQL's statements and result parsing for replication channels. */
+public final class MysqlChannels implements UnmanagedChannels.Dialect {
+    @Override
+    public String listSql() {
+        return "SELECT c.CHANNEL_NAME, c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.LAST_ERROR_NUMBER,"
+                + " a.SERVICE_STATE AS APPLIER FROM performance_schema.replication_connection_configuration c"
+                + " JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)"
+                + " JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)"
+                + " WHERE c.CHANNEL_NAME NOT IN ('','group_replication_applier','group_replication_recovery')";
+    }
+
+    @Override
+    public List<UnmanagedChannels.Channel> parseChannels(QueryResult rows) {
+        List<UnmanagedChannels.Channel> channels = new ArrayList<>();
+        for (int i = 0; i < rows.size(); i++) {
+            channels.add(new UnmanagedChannels.Channel(
+                    rows.text(i, "CHANNEL_NAME"),
+                    rows.text(i, "HOST") + ":" + rows.text(i, "PORT"),
+                    !rows.text(i, "INPUT").equals("OFF"),
+                    (int) rows.number(i, "LAST_ERROR_NUMBER", 0),
+                    rows.text(i, "APPLIER").equals("ON")));
+        }
+        return channels;
+    }
+
+    @Override
+    public String stopReceiverSql(String channel) {
+        return "STOP REPLICA IO_THREAD FOR CHANNEL " + SqlLiterals.quote(channel);
+    }
+
+    @Override
+    public String startReceiverSql(String channel) {
+        return "START REPLICA IO_THREAD FOR CHANNEL " + SqlLiterals.quote(channel);
+    }
+
+    @Override
+    public String startSql(String channel) {
+        return "START REPLICA FOR CHANNEL " + SqlLiterals.quote(channel);
+    }
+}

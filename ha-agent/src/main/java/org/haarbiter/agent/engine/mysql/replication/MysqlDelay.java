@@ -1,0 +1,54 @@
+package org.haarbiter.agent.engine.mysql.replication;
+
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.mysql.client.CommandRunner;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Removes SOURCE_DELAY from a MySQL replica that an operator has chosen to promote. If replication is reconfigured
+ * while both threads are stopped, the server deletes its relay log, including acknowledged writes. The seal has stopped
+ * the receiver thread, so it is run during the change, pointed at an address where nothing listens.
+ */
+public final class MysqlDelay {
+    private static final Logger LOG = LoggerFactory.getLogger(MysqlDelay.class);
+
+    private static final String DEFAULT_CHANNEL = " FOR CHANNEL ''";
+    private static final String DELAY_SQL =
+            "SELECT DESIRED_DELAY FROM performance_schema.replication_applier_configuration" + " WHERE CHANNEL_NAME=''";
+    private static final String DUMMY_SOURCE_SQL = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_PORT=1"
+            + DEFAULT_CHANNEL + ";START REPLICA IO_THREAD" + DEFAULT_CHANNEL + ";";
+    private static final String REMOVE_DELAY_SQL =
+            "STOP REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";CHANGE REPLICATION SOURCE TO SOURCE_DELAY=0"
+                    + DEFAULT_CHANNEL + ";START REPLICA SQL_THREAD" + DEFAULT_CHANNEL;
+
+    private MysqlDelay() {}
+
+    private static long delaySeconds(QueryResult configuration) {
+        return configuration.isEmpty() ? 0 : configuration.number(0, "DESIRED_DELAY", 0);
+    }
+
+    /**
+     * Removes the delay from a server that must apply its relay log; does nothing if there is no delay.
+     *
+     * @param status a recent replication status
+     */
+    public static void remove(CommandRunner commands, ReplicaStatus status, long deadline) throws EngineException {
+        String operation = "removing the replication delay";
+        long seconds = delaySeconds(commands.run(operation, DELAY_SQL, deadline).get(0));
+        if (seconds <= 0) {
+            return;
+        }
+        LOG.warn("{} of {} s", operation, seconds);
+        if (status.receiver() != ReplicaStatus.ReceiverState.STOPPED) {
+            commands.run(operation, REMOVE_DELAY_SQL, deadline);
+            return;
+        }
+        String startApplierSql = status.applierRunning() ? "" : "START REPLICA SQL_THREAD" + DEFAULT_CHANNEL + ";";
+        commands.run(
+                operation,
+                startApplierSql + DUMMY_SOURCE_SQL + REMOVE_DELAY_SQL + ";STOP REPLICA IO_THREAD" + DEFAULT_CHANNEL,
+                deadline);
+    }
+}

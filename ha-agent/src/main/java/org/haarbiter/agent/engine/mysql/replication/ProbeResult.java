@@ -1,0 +1,11 @@
+package org.haarbiter.agent.engine.mysql.replication;
+
+import org.haarbiter.common.model.position.Position;
+
+/**
+ * The result of the query that every probe runs. The query is cheap and takes no lock that a stuck server may hold.
+ *
+ * @param applied the transactions executed on this server
+ * @param purged the applied transactions that are no longer in the binary logs
+ */
+public record ProbeResult(String serverId, String version, boolean writable, Position applied, String purged) {}

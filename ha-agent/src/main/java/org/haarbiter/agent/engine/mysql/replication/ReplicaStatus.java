@@ -1,0 +1,88 @@
+package org.haarbiter.agent.engine.mysql.replication;
+
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.Position;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replication state that the server reports. Unlike {@link ProbeResult}, reading it takes locks, so it may be
+ * unavailable while the server still responds.
+ *
+ * @param source the configured source; null for none
+ * @param receiver the state of the receiver thread
+ * @param receiverErrno the error that stopped or delays the receiver thread; 0 for none
+ * @param applierRunning true if the applier thread is running
+ * @param applierErrno the error that stopped the applier; 0 for none
+ * @param received all received or applied transactions
+ * @param activityMarker a value that changes whenever an event or heartbeat arrives from the source
+ * @param semiSync the semi-sync state
+ * @param connections the server's client connections
+ */
+public record ReplicaStatus(
+        @Nullable HostPort source,
+        ReceiverState receiver,
+        int receiverErrno,
+        String receiverError,
+        boolean applierRunning,
+        int applierErrno,
+        String applierError,
+        Position received,
+        String activityMarker,
+        SemiSyncState semiSync,
+        Connections connections) {
+    /**
+     * The server's semi-sync state, as a replica and as a source.
+     *
+     * @param replicaEnabled true if this server sends acks while its receiver runs
+     * @param sourceEnabled true if semi-sync is enabled for this server's commits
+     * @param syncReplicas the connected semi-sync replicas; -1 if the plugin is missing
+     * @param requiredAcks how many acks a commit waits for without a timeout; also 0 if {@code SemiSyncDriftDetector}
+     *     reports that some commits may not have waited
+     * @param waitingCommits the commits that currently wait for an ack
+     * @param ackedCommits the commits acknowledged since the server started
+     */
+    public record SemiSyncState(
+            boolean replicaEnabled,
+            boolean sourceEnabled,
+            int syncReplicas,
+            int requiredAcks,
+            long waitingCommits,
+            long ackedCommits) {}
+
+    /**
+     * The server's client connections.
+     *
+     * @param open the current connections
+     * @param limit the maximum number of connections
+     * @param rejected the connections rejected since the server started
+     */
+    public record Connections(long open, long limit, long rejected) {}
+
+    /** The state of the receiver thread. */
+    public enum ReceiverState {
+        STOPPED,
+        CONNECTING,
+        RUNNING
+    }
+
+    /** A copy with the receiver in the state {@code CONNECTING}. */
+    ReplicaStatus asConnecting() {
+        return new ReplicaStatus(
+                source,
+                ReceiverState.CONNECTING,
+                receiverErrno,
+                receiverError,
+                applierRunning,
+                applierErrno,
+                applierError,
+                received,
+                activityMarker,
+                semiSync,
+                connections);
+    }
+
+    /** True if received changes are being applied without error, or if there is no source. */
+    public boolean isApplying() {
+        return source == null || (applierRunning && applierErrno == 0);
+    }
+}

@@ -1,0 +1,117 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
+import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
+import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
+import org.haarbiter.common.model.position.MariadbGtidSet;
+import org.haarbiter.common.model.position.PositionKind;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets a MariaDB replica's applier continue after harmless local statements. FLUSH PRIVILEGES, ANALYZE TABLE and
+ * similar statements get a local GTID. With gtid_strict_mode, the primary's next transaction then stops the applier,
+ * because it has the same sequence number. If the binary log proves that all local transactions are such statements,
+ * strict mode is suspended for that one transaction. Local data changes are never skipped.
+ */
+public final class LocalGtidSkipper {
+    private static final Logger LOG = LoggerFactory.getLogger(LocalGtidSkipper.class);
+
+    public static final int OUT_OF_ORDER = 1950;
+
+    private static final long TIMEOUT_NANOS = 10_000_000_000L;
+    private static final long SKIP_TIMEOUT_NANOS = 3_000_000_000L;
+    private static final long POLL_NANOS = 10_000_000;
+    private static final long MAX_EXPORT_BYTES = 1 << 18;
+
+    /** Matches statements that change no data, and the lines that mariadb-binlog writes around each statement. Every line must match. */
+    private static final Pattern HARMLESS = Pattern.compile(
+            "(?i)\\s*|#(?!##|\\d+ .*(_rows|Table_map)).*|/\\*.*|SET .*|DELIMITER .*|use `.*|ROLLBACK ?/\\*.*"
+                    + "|(FLUSH|ANALYZE|OPTIMIZE|REPAIR|CHECK)\\s.*"
+                    // The base64-encoded format description event. Row events are encoded too, but also appear as
+                    // comments.
+                    + "|BINLOG '|[A-Za-z0-9+/=]+|'/\\*.*");
+
+    private static final String POSITIONS_SQL = "SELECT @@global.gtid_slave_pos, @@global.gtid_binlog_state";
+
+    private LocalGtidSkipper() {}
+
+    /**
+     * Restarts an applier that has stopped with {@link #OUT_OF_ORDER}, if the local statements changed no data.
+     *
+     * @param session stays usable
+     */
+    public static void skip(Path dataDirectory, ExternalTools tools, MysqlConnection session) throws MysqlException {
+        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        List<QueryResult> results = session.run(
+                POSITIONS_SQL + ";SELECT @@server_id;SELECT @@global.log_bin_basename;SHOW BINARY LOGS", deadline);
+        String applied = results.get(0).text(0, 0);
+        MariadbErrantTransactions errant = new MariadbErrantTransactions(
+                parse(applied), parse(results.get(0).text(0, 1)), parse(applied));
+        Path base = dataDirectory.resolve(results.get(2).text(0, 0));
+        List<Path> logs = new ArrayList<>();
+        for (int i = 0; i < results.get(3).size(); i++) {
+            logs.add(base.resolveSibling(results.get(3).text(i, 0)));
+        }
+        try {
+            if (errant.isEmpty() || !isHarmless(tools, errant, results.get(1).text(0, 0), logs, deadline)) {
+                return;
+            }
+        } catch (EngineException | IOException e) {
+            LOG.warn("cannot inspect this replica's local transactions: {}", e.getMessage());
+            return;
+        }
+        LOG.warn("restarting the applier: it stopped on local transactions ({}) that changed no data", errant.key());
+        try {
+            session.run("SET GLOBAL gtid_strict_mode=0;START SLAVE SQL_THREAD", deadline);
+            long skipDeadline = System.nanoTime() + SKIP_TIMEOUT_NANOS;
+            while (session.run(POSITIONS_SQL, deadline).get(0).text(0, 0).equals(applied)
+                    && System.nanoTime() - skipDeadline < 0) {
+                LockSupport.parkNanos(POLL_NANOS);
+            }
+        } finally {
+            session.run("SET GLOBAL gtid_strict_mode=1", System.nanoTime() + TIMEOUT_NANOS);
+        }
+    }
+
+    private static MariadbGtidSet parse(String text) {
+        return (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(text);
+    }
+
+    private static boolean isHarmless(
+            ExternalTools tools, MariadbErrantTransactions errant, String serverId, List<Path> logs, long deadline)
+            throws EngineException, IOException {
+        Path directory = Files.createTempDirectory("ha-agent-own-");
+        try {
+            Path file = new ErrantTransactionExporter(tools, errant)
+                    .export(serverId, logs, directory, deadline)
+                    .file();
+            try {
+                return Files.size(file) <= MAX_EXPORT_BYTES && isHarmless(file);
+            } finally {
+                ExternalTools.deleteQuietly(file);
+            }
+        } finally {
+            ExternalTools.deleteQuietly(directory);
+        }
+    }
+
+    static boolean isHarmless(Path file) throws IOException {
+        try (Stream<String> lines = Files.lines(file, StandardCharsets.ISO_8859_1)) {
+            return lines.allMatch(line -> HARMLESS.matcher(line).matches());
+        }
+    }
+}

@@ -1,0 +1,94 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import java.util.List;
+import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.position.Position;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the workarounds for the known ways in which a primary stalls. For the probe thread, except for {@link #onPromoted}, {@link
+ * #onRequiredAcksSet} and {@link #close}.
+ */
+public final class StallResolver implements AutoCloseable {
+    private final LocalServer local;
+    private final SemiSyncDriftDetector driftDetector;
+    private final BlockedWriteResolver writeResolver;
+    private final BlockedCloneResolver cloneResolver;
+    private final GlobalLockDetector lockDetector;
+
+    /** Resolves a stuck binary log dump thread; null for MySQL, which does not have that bug. */
+    private final @Nullable StuckDumpThreadResolver dumpThreadResolver;
+
+    public StallResolver(LocalServer local, BlockedWriteResolver writeResolver, SemiSyncDriftDetector driftDetector) {
+        this.local = local;
+        this.driftDetector = driftDetector;
+        this.writeResolver = writeResolver;
+        this.cloneResolver = new BlockedCloneResolver(
+                local.settings(), local.dialect(), local.connectionReset(), writeResolver, driftDetector);
+        this.lockDetector = new GlobalLockDetector(local.dialect().globalLockSql());
+        this.dumpThreadResolver =
+                local.dialect() == SqlDialect.MARIADB ? new StuckDumpThreadResolver(local.settings()) : null;
+    }
+
+    /** Starts watching for the first write after a promotion. */
+    public void onPromoted() {
+        writeResolver.onPromoted();
+    }
+
+    /** Records that this agent has just set the required acks. */
+    public void onRequiredAcksSet() {
+        driftDetector.reset();
+        cloneResolver.cancelRestore();
+    }
+
+    /** Enables semi-sync again if a workaround has left it disabled. Call it before each query of the replication status. */
+    public void restoreSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        cloneResolver.restoreSemiSync(connection, server, deadline);
+    }
+
+    /**
+     * Detects stalls of a writable server, and resolves them if the server is adopted.
+     *
+     * @param waitingMillis how long a commit has been waiting for an acknowledgement
+     * @param problems receives the stalls that were detected
+     */
+    public void onWritable(
+            ReconnectingMysqlConnection connection,
+            ServerProcess server,
+            Position applied,
+            ReplicaStatus status,
+            long waitingMillis,
+            List<Problem> problems,
+            long deadline)
+            throws MysqlException {
+        if (local.isAdopted()) {
+            writeResolver.check(connection, server, applied, status, deadline);
+            cloneResolver.check(connection, server, status, waitingMillis, deadline);
+        }
+        lockDetector.check(connection, server, applied, status.semiSync().waitingCommits() > 0, deadline);
+        ProblemCollector.addIfAny(problems, writeResolver.problem(status));
+        ProblemCollector.addIfAny(problems, lockDetector.problem());
+        if (dumpThreadResolver != null && local.isAdopted()) {
+            dumpThreadResolver.check(connection, server, status, deadline);
+            ProblemCollector.addIfAny(problems, dumpThreadResolver.problem());
+        }
+    }
+
+    /** Releases the lock that a workaround may hold on a server that is no longer writable. */
+    public void onReadOnly() {
+        cloneResolver.releaseLock();
+    }
+
+    @Override
+    public void close() {
+        cloneResolver.close();
+    }
+}

@@ -1,0 +1,137 @@
+package org.haarbiter.agent.engine.mysql.workarounds;
+
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.RemoteMysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.SourceTlsVerifier;
+import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
+import org.haarbiter.agent.process.ServerProcess;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Unblocks a MariaDB primary whose only replica can no longer connect (seen in 10.11.19). A binary log dump thread may
+ * exit right after it starts, as after {@code START SLAVE; STOP SLAVE}. It then waits for the ack receiver thread,
+ * which sleeps until another replica connects. The same replica's next dump thread waits for the first, and all commits
+ * wait for that replica.
+ *
+ * <p>The agent therefore connects briefly as a replica. It starts before the first transaction and never replies, so it
+ * acknowledges nothing. Confined to the probe thread; otherwise a probe would count the agent as a replica.
+ */
+final class StuckDumpThreadResolver {
+    private static final Logger LOG = LoggerFactory.getLogger(StuckDumpThreadResolver.class);
+
+    private static final String COUNT_EXITING_SQL =
+            "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE='Waiting to finalize termination'";
+
+    /**
+     * Initializes a session as a replica's. The 100 ms heartbeats let the dump thread notice if the agent disappears
+     * without killing it.
+     */
+    private static final String REPLICA_INIT_SQL = "SET @rpl_semi_sync_slave=1, @mariadb_slave_capability=4,"
+            + " @master_binlog_checksum=@@global.binlog_checksum, @master_heartbeat_period=100000000";
+
+    private static final int NO_SUCH_SESSION = 1094;
+
+    /** After this many probes, the agent connects only once per that many probes. */
+    private static final int FAST_RETRIES = 10;
+
+    private static final long PROBE_INTERVAL_NANOS = 1_000_000_000;
+    private static final long ATTACH_TIMEOUT_NANOS = 500_000_000;
+    private static final long POLL_NANOS = 5_000_000;
+
+    private final MysqlSettings settings;
+    private long nextCheckNanos = System.nanoTime();
+
+    /**
+     * The number of consecutive probes that found an exiting dump thread. One proves little: every dump thread passes
+     * through that state.
+     */
+    private int stuckProbes;
+
+    StuckDumpThreadResolver(MysqlSettings settings) {
+        this.settings = settings;
+    }
+
+    /** Checks a writable server for a stuck dump thread, and tries to unblock it. */
+    void check(ReconnectingMysqlConnection connection, ServerProcess server, ReplicaStatus status, long deadline)
+            throws MysqlException {
+        if (status.semiSync().syncReplicas() >= status.semiSync().requiredAcks()) {
+            stuckProbes = 0;
+        } else if (System.nanoTime() - nextCheckNanos >= 0) {
+            stuckProbes = hasExitingThread(connection, server, deadline) ? stuckProbes + 1 : 0;
+            if (stuckProbes > 1 && (stuckProbes <= FAST_RETRIES || stuckProbes % FAST_RETRIES == 0)) {
+                unblock(connection, server);
+            }
+            nextCheckNanos = System.nanoTime() + PROBE_INTERVAL_NANOS;
+        }
+    }
+
+    private static boolean hasExitingThread(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
+            throws MysqlException {
+        return connection.run(server, COUNT_EXITING_SQL, deadline).get(0).number(0, "COUNT(*)", 0) > 0;
+    }
+
+    private void unblock(ReconnectingMysqlConnection connection, ServerProcess server) {
+        LOG.warn(
+                "a stuck binary log dump thread keeps its replica from connecting: connecting briefly as a replica to unblock it");
+        long deadline = System.nanoTime() + ATTACH_TIMEOUT_NANOS;
+        try (RemoteMysqlConnection session =
+                RemoteMysqlConnection.connect(settings.address(), tlsVerifier(), deadline)) {
+            session.login(settings.replication());
+            session.run(REPLICA_INIT_SQL);
+            // Use one of the highest server IDs, and a different one each time: this dump thread may get stuck too.
+            session.requestBinlogDump(-stuckProbes);
+            try {
+                while (System.nanoTime() - deadline < 0
+                        && hasExitingThread(connection, server, deadline + ATTACH_TIMEOUT_NANOS)) {
+                    LockSupport.parkNanos(POLL_NANOS);
+                }
+            } finally {
+                detach(connection, server, session);
+            }
+        } catch (MysqlException | IOException | GeneralSecurityException e) {
+            LOG.warn("cannot connect as a replica: {}", e.getMessage());
+        }
+    }
+
+    /**
+     * The verifier for the agent's replica connection. It uses TLS if the server offers it, because the account may
+     * require it.
+     */
+    private SourceTlsVerifier tlsVerifier() throws IOException, GeneralSecurityException {
+        SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), true);
+        return verifier.usesTls() ? verifier : SourceTlsVerifier.encryptOnly(true);
+    }
+
+    /** Kills the agent's replica session immediately, so that the next probe does not count it. */
+    private static void detach(
+            ReconnectingMysqlConnection connection, ServerProcess server, RemoteMysqlConnection session)
+            throws MysqlException {
+        try {
+            connection.run(server, "KILL " + session.connectionId(), System.nanoTime() + ATTACH_TIMEOUT_NANOS);
+        } catch (MysqlException e) {
+            if (e.code() != NO_SUCH_SESSION) {
+                throw e;
+            }
+        }
+    }
+
+    /** The problem of a stuck dump thread; null if there is nothing to report. */
+    @Nullable
+    Problem problem() {
+        return stuckProbes > 2
+                ? Problem.critical(
+                        ProblemCode.BINLOG_DUMP_THREAD_STUCK,
+                        "A binary log dump thread does not exit, and keeps its replica from connecting.",
+                        "Attach another replica, or restart this server.")
+                : null;
+    }
+}

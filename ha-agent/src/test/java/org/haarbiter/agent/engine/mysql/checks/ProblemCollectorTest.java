@@ -1,0 +1,56 @@
+package org.haarbiter.agent.engine.mysql.checks;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Arrays;
+import java.util.List;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.junit.jupiter.api.Test;
+
+class ProblemCollectorTest {
+
+    @Test
+    void delayedReplicaIsPromotedLastButNotBlocked() {
+        ProblemCollector found = new ProblemCollector();
+        found.addReplicationDelay(3_600, "STOP SLAVE");
+        assertThat(found.isLastResort()).isTrue();
+        assertThat(found.blockers()).isEmpty();
+        assertThat(found.problems()).map(Problem::code).containsExactly(ProblemCode.DELAYED_REPLICA);
+    }
+
+    @Test
+    void galeraAndGroupReplicationAreUnsupported() {
+        assertThat(clusterBlockers("wsrep_on", "ON", "wsrep_provider", "/usr/lib/galera/libgalera_smm.so"))
+                .containsExactly(ProblemCode.SERVER_MODE_UNSUPPORTED);
+        assertThat(clusterBlockers("group_replication_group_name", "3e11fa47-71ca-11e1-9e33-c80aa9429562"))
+                .containsExactly(ProblemCode.SERVER_MODE_UNSUPPORTED);
+        assertThat(clusterBlockers("wsrep_on", "ON", "wsrep_provider", "none")).isEmpty();
+        assertThat(clusterBlockers("wsrep_on", "OFF", "group_replication_group_name", ""))
+                .isEmpty();
+    }
+
+    private static List<ProblemCode> clusterBlockers(String... namesAndValues) {
+        QueryResult variables = new QueryResult();
+        for (int i = 0; i < namesAndValues.length; i += 2) {
+            variables.addRow(Arrays.asList(namesAndValues[i], namesAndValues[i + 1]));
+        }
+        ProblemCollector found = new ProblemCollector();
+        MysqlEligibilityChecks.checkClusterMode(variables, found);
+        return found.blockers().stream().map(Problem::code).toList();
+    }
+
+    @Test
+    void missingSourcePluginBlocksOnlySemiSyncReplica() {
+        ProblemCollector semiSync = new ProblemCollector();
+        new SemiSyncPlugins(false, true, true, false).check(semiSync);
+        assertThat(semiSync.blockers()).map(Problem::code).containsExactly(ProblemCode.SEMI_SYNC_PLUGIN_MISSING);
+        assertThat(semiSync.problems()).isEmpty();
+
+        ProblemCollector async = new ProblemCollector();
+        new SemiSyncPlugins(false, true, false, false).check(async);
+        assertThat(async.blockers()).isEmpty();
+        assertThat(async.problems()).isEqualTo(semiSync.blockers());
+    }
+}

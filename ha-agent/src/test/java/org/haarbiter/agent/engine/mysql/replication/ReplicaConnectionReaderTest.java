@@ -1,0 +1,32 @@
+package org.haarbiter.agent.engine.mysql.replication;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.Arrays;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.common.model.ReplicaConnections.Connection;
+import org.junit.jupiter.api.Test;
+
+class ReplicaConnectionReaderTest {
+
+    private static QueryResult threads() {
+        QueryResult threads = new QueryResult();
+        threads.addRow(Arrays.asList("10.0.0.2", "uuid-2", "1"));
+        threads.addRow(Arrays.asList("10.0.0.8", "uuid-8", null));
+        threads.addRow(Arrays.asList("10.0.0.9", null, "1"));
+        return threads;
+    }
+
+    @Test
+    void listsSemiSyncClientsWithOrWithoutUuid() {
+        assertThat(ReplicaConnectionReader.ofMysqlThreads(threads(), 2).connections())
+                .containsExactly(new Connection("uuid-2", "10.0.0.2"), new Connection("", "10.0.0.9"));
+    }
+
+    @Test
+    void incompleteClientListIsUnknown() {
+        assertThat(ReplicaConnectionReader.ofMysqlThreads(threads(), 3).known()).isFalse();
+        assertThat(ReplicaConnectionReader.ofMysqlThreads(new QueryResult(), 3).known())
+                .isFalse();
+    }
+}
