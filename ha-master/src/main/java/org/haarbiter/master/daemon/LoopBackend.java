@@ -254,7 +254,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return runQuery(
                 false,
                 (arbiter, masterInfo, now, wallMillis) ->
-                        Views.plan(arbiter, masterInfo, query, node::desiredRecords, now, wallMillis));
+                        Views.plan(arbiter, masterInfo, query, node.dns()::desiredRecords, now, wallMillis));
     }
 
     @Override
@@ -293,7 +293,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<DnsView> dns(@Nullable String group, boolean verifyNow, boolean local) {
         CompletableFuture<Void> verification =
-                verifyNow ? node.verifyDns(group == null ? "" : group) : CompletableFuture.completedFuture(null);
+                verifyNow ? node.dns().verify(group == null ? "" : group) : CompletableFuture.completedFuture(null);
         return verification
                 .thenCompose(ignored -> runQuery(
                         local,
@@ -486,14 +486,14 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 term,
                 node.loop().appliedIndex(),
                 masters,
-                node.dates(),
+                node.timestamps(),
                 new MasterInfo.Zone(
                         settings.dns() == null ? "" : settings.dns().provider().zone(),
-                        node.dnsProviderName(),
+                        node.dns().providerName(),
                         settings.dns() == null
                                 ? DnsView.Provider.NONE
                                 : settings.dns().providerView(),
-                        node.nameTemplates(),
+                        node.dns().nameTemplates(),
                         settings.sitesByRegion(),
                         this::dnsStatus),
                 lastSwitches::get,
@@ -502,7 +502,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     private @Nullable DnsNamesView dnsStatus(String group) {
-        DnsPublisher.PublishStatus status = node.dnsStatus(group);
+        DnsPublisher.PublishStatus status = node.dns().status(group);
         return status == null
                 ? null
                 : Views.dnsNames(
@@ -566,7 +566,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         String group = repair.group() == null ? "" : repair.group();
         List<String> rejections = new ArrayList<>();
         CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
-        for (AdminCommand command : node.dnsEpochRepairCommands(group, repair.actor(), repair.reason())) {
+        for (AdminCommand command : node.dns().epochRepairCommands(group, repair.actor(), repair.reason())) {
             done = done.thenCompose(previous -> node.loop().submitCommand(command))
                     .thenAccept(validated -> {
                         if (validated.outcome().entry() == null) {
@@ -576,7 +576,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         }
         CompletableFuture<CommandResult> future = new CompletableFuture<>();
         done.thenApply(ignored -> {
-                    CommandResult repairResult = node.repairDns(group);
+                    CommandResult repairResult = node.dns().repair(group);
                     return rejections.isEmpty()
                             ? repairResult
                             : new CommandResult(false, String.join("; ", rejections), 0, 0);
@@ -607,13 +607,13 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     /** Returns why the DNS records that a command sets are invalid; empty if they are valid. */
     private CompletableFuture<String> dnsProblem(AdminCommand command) {
         if (command instanceof AdminCommand.SetRecords set) {
-            return node.recordsProblem(CommandArguments.recordsToSet(set));
+            return node.dns().recordsProblem(CommandArguments.recordsToSet(set));
         }
         String dnsName = command instanceof AdminCommand.SetTrafficClass set
                 ? set.trafficClass().name()
                 : command instanceof AdminCommand.SetEndpoints set ? set.group() : "";
         return CompletableFuture.completedFuture(
-                dnsName.isEmpty() ? "" : Objects.requireNonNullElse(node.nameProblem(dnsName), ""));
+                dnsName.isEmpty() ? "" : Objects.requireNonNullElse(node.dns().nameProblem(dnsName), ""));
     }
 
     private CommandResult toResult(AdminCommand command, MasterLoop.CommandResult validated) {

@@ -1,0 +1,183 @@
+package org.haarbiter.master.daemon;
+
+import io.netty.util.NetUtil;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.protocol.WireException;
+import org.haarbiter.common.ratelimit.ConnectionLimits;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.transport.AgentConnection;
+import org.haarbiter.common.transport.LinkServer;
+import org.haarbiter.common.transport.LinkServerListener;
+import org.haarbiter.common.transport.LinkSettings;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.loop.MasterLoop;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Accepts agents' connections, verifies the server addresses that they report, and passes their heartbeats to the loop.
+ * It keeps recent rejections, so that the status can show them. Thread-safe.
+ */
+final class AgentAdmission implements LinkServerListener, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(AgentAdmission.class);
+    private static final int LINK_THREADS = 2;
+
+    private final MasterLoop loop;
+    private final LinkServer server;
+    private final long retentionNanos;
+
+    /** The problems of rejected heartbeats, by group and member, with the time of the last rejection. */
+    private final ConcurrentSkipListMap<String, Rejection> rejections = new ConcurrentSkipListMap<>();
+
+    private record Rejection(String group, Problem problem, long nanos) {}
+
+    private record AgentReplyPath(AgentConnection agent) implements MasterLoop.ReplyPath {
+        @Override
+        public void send(HeartbeatResponse response) {
+            agent.send(response);
+        }
+
+        @Override
+        public void onConsumed() {
+            agent.onProcessed();
+        }
+    }
+
+    /** Creates the listener, which binds its address in {@link #start}. */
+    AgentAdmission(MasterSettings settings, @Nullable TlsContext tls, MasterLoop loop) {
+        this.loop = loop;
+        this.retentionNanos = TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().heartbeatTimeoutMillis());
+        this.server = new LinkServer(
+                settings.self().agents(), tls, LinkSettings.of(settings.timing()), LINK_THREADS, Ticker.SYSTEM, this);
+    }
+
+    void start() throws IOException {
+        server.start();
+    }
+
+    ConnectionLimits limits() {
+        return server.limits();
+    }
+
+    @Override
+    public void onConnected(AgentConnection agent) {
+        LOG.info("{} connected", agent);
+    }
+
+    @Override
+    public void onHeartbeat(AgentConnection from, Heartbeat heartbeat, long arrivedNanos) throws WireException {
+        verifyReportedAddress(from, heartbeat.report());
+        // Dropping a heartbeat is safe: the next one supersedes it.
+        if (from.tryAddPending()) {
+            loop.submitHeartbeat(heartbeat, arrivedNanos, new AgentReplyPath(from));
+        }
+    }
+
+    @Override
+    public void onBatchEnd() {
+        loop.wake();
+    }
+
+    @Override
+    public void onRequest(AgentConnection from, PeerLeaseRequest request) throws WireException {
+        throw new WireException("frame: a peer lease request (must be a heartbeat: this is a master)");
+    }
+
+    @Override
+    public void onDisconnected(AgentConnection agent) {
+        LOG.info("{} disconnected", agent);
+    }
+
+    /**
+     * Verifies the server address that an agent reports, because clients and other members are directed there. With
+     * TLS, a changed address or a new member's address must match the agent's certificate.
+     */
+    private void verifyReportedAddress(AgentConnection from, MemberReport report) throws WireException {
+        if (from.matchesHost(report.address().host())) {
+            return;
+        }
+        Group group = loop.state().group(report.group());
+        Member recorded = group == null ? null : group.members().get(report.member());
+        if (recorded == null || !recorded.address().equals(report.address())) {
+            if (recorded != null) {
+                // Otherwise the status would only show an unreachable agent.
+                Problem problem = Problem.warning(
+                                ProblemCode.MEMBER_ADDRESS_CHANGED,
+                                "The agent reports the address " + report.address() + ", but " + recorded.address()
+                                        + " is recorded. Its certificate does not name the new host, so it is rejected.",
+                                "If the member has really moved, issue a certificate for the new host, then run 'hactl"
+                                        + " member confirm-address " + report.group() + " " + report.member()
+                                        + " --reason ...'.")
+                        .withSubject(report.member());
+                recordRejection(report, problem);
+            }
+            throw new WireException(
+                    "member " + report.member() + " of group " + report.group() + " reports the server address "
+                            + report.address() + (recorded == null ? "" : " instead of " + recorded.address())
+                            + " (must be a host in its agent's certificate)");
+        }
+    }
+
+    /**
+     * Registers each server's address with the listener, so that unauthenticated clients cannot lock agents out, even
+     * just after a start.
+     */
+    void onApplied(ClusterState before, ClusterState after) {
+        for (Group group : after.changedSince(before)) {
+            for (Member member : group.members().values()) {
+                // No DNS lookups on the decision thread.
+                InetAddress address = NetUtil.createInetAddressFromIpAddressString(
+                        member.address().host());
+                if (address != null) {
+                    server.addKnownAddress(address);
+                }
+            }
+        }
+    }
+
+    /** Records that the arbiter has rejected a heartbeat, and logs the first rejection of a series. */
+    void onHeartbeatRejected(Heartbeat heartbeat, Problem problem) {
+        if (recordRejection(heartbeat.report(), problem)) {
+            LOG.warn("heartbeat of group {} rejected: {}", heartbeat.report().group(), problem);
+        }
+    }
+
+    /** Returns true if the member had no recent rejection. */
+    private boolean recordRejection(MemberReport report, Problem problem) {
+        Rejection rejection = new Rejection(report.group(), problem, Ticker.SYSTEM.nanos());
+        return rejections.put(report.group() + "/" + report.member(), rejection) == null;
+    }
+
+    /** Drops the rejections that are older than ten heartbeat timeouts. */
+    void expireRejections(long nowNanos) {
+        rejections.values().removeIf(rejection -> nowNanos - rejection.nanos() > retentionNanos);
+    }
+
+    /** The problems of a group's recently rejected heartbeats. */
+    List<Problem> problems(String group) {
+        return rejections.subMap(group + "/", group + (char) ('/' + 1)).values().stream()
+                // A rejected agent can report any group name, including this one followed by a slash.
+                .filter(rejection -> rejection.group().equals(group))
+                .map(Rejection::problem)
+                .toList();
+    }
+
+    @Override
+    public void close() {
+        server.close();
+    }
+}
