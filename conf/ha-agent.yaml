@@ -28,7 +28,7 @@ server:
   # busy-timeout-millis: 10000      # a busy server that does not respond for this long is considered hung
   # disk-timeout-millis: 6000       # the disk is considered hung if the test write takes longer
   # tools-directory: /opt/mysql/bin # searched before PATH for mysqlbinlog, or mariadb-binlog, mariadb-backup and mbstream
-  # For rebuilding a diverged member (docs/tutorials/first-mysql-group.md). MySQL stops automatically and needs at most the second command:
+  # For rebuilding a diverged member (docs/how-to/rebuild-member.md). MySQL stops automatically and needs at most the second command:
   # stop-command: systemctl stop mariadb
   # start-command: systemctl start mariadb
   # manage-events: true             # enable scheduled events on a new primary; see docs/reference/server-changes.md

@@ -38,7 +38,7 @@ public record SentinelImport(
         steps.add("Masters: run 3 or 5, each with a 'sentinel' address and 'timing: {profile: " + profile
                 + "}' (docs/how-to/manage-masters.md, docs/how-to/redis-sentinel.md).");
         steps.add(
-                "Accounts: create the agents' account on each Redis server (docs/tutorials/first-mysql-group.md, Redis); keep Sentinel's account until the end.");
+                "Accounts: create the agents' account on each Redis server (docs/tutorials/first-redis-group.md); keep Sentinel's account until the end.");
         steps.add("Register the groups: hactl import sentinel " + sentinel
                 + " --apply --agents DIR. Nothing is taken over yet: the masters wait for every agent.");
         steps.add(
@@ -48,7 +48,7 @@ public record SentinelImport(
             group.removals().forEach(removal -> steps.add("  " + removal));
         }
         steps.add(
-                "Server configuration: use 'replicaof 127.0.0.1 1' and the other lines from docs/tutorials/first-mysql-group.md, Redis, in"
+                "Server configuration: use 'replicaof 127.0.0.1 1' and the other lines from docs/tutorials/first-redis-group.md in"
                         + " place of the 'replicaof' left by Sentinel's CONFIG REWRITE. They take effect at the next restart;"
                         + " hactl status lists any that are missing.");
         steps.add(

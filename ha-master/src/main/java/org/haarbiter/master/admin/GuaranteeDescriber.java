@@ -182,7 +182,7 @@ final class GuaranteeDescriber {
                 ? "not lossless, but fenced in time: " + watchdogText + weakerText
                 : "not lossless, and not fenced in time: " + primary
                         + " may keep accepting writes without its agent; there is no automatic failover while a replica receives from it, and if none does, split brain is possible; "
-                        + watchdogText + " (see the systemd units in docs/tutorials/first-mysql-group.md)" + weakerText;
+                        + watchdogText + " (see the systemd units in docs/how-to/install.md)" + weakerText;
     }
 
     /** Lists the electable replicas whose watchdog is weaker than the given one; empty if there are none. */

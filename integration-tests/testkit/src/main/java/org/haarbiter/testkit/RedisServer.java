@@ -17,7 +17,7 @@ import redis.clients.jedis.exceptions.JedisException;
  */
 public final class RedisServer extends ChildServer {
 
-    /** The rights of the agent's account, as {@code docs/tutorials/first-mysql-group.md} lists them. */
+    /** The rights of the agent's account, as {@code docs/tutorials/first-redis-group.md} lists them. */
     public static final String AGENT_ACL = "nocommands resetkeys resetchannels +ping +info +replicaof +client|id"
             + " +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill"
             + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list";

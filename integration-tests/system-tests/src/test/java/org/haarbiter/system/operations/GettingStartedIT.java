@@ -48,8 +48,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Who follows docs/tutorials/first-mysql-group.md to the letter has a group that takes writes within seconds. Statements are those of the page, settings
- * those of conf/: only names, places and passwords are filled in.
+ * Following a tutorial of docs/tutorials yields a writable group. Statements come from the page and settings from conf/;
+ * the test fills in only names, paths and passwords.
  */
 @Tag("servers")
 class GettingStartedIT {
@@ -68,8 +68,8 @@ class GettingStartedIT {
     private static final String SMALL_MYSQL_CONFIG =
             "mysqlx=OFF\nsecure_file_priv=NULL\ninnodb_buffer_pool_size=32M\ninnodb_redo_log_capacity=64M\n";
 
-    private static String page() throws IOException {
-        return Files.readString(TestCluster.checkoutRoot().resolve("docs/tutorials/first-mysql-group.md"));
+    private static String tutorial(String engine) throws IOException {
+        return Files.readString(TestCluster.checkoutRoot().resolve("docs/tutorials/first-" + engine + "-group.md"));
     }
 
     private static String conf(String name) throws IOException {
@@ -98,26 +98,25 @@ class GettingStartedIT {
                         spec,
                         conf("mariadb-fenced.cnf") + "innodb_buffer_pool_size=32M\ninnodb_log_file_size=64M\n"));
             }
-            return setUpReplication(servers, section("On MariaDB", "4. **DNS.**"));
+            return setUpReplication(servers, section("On MariaDB", "3. **Start the master.**"));
         });
     }
 
     @Test
     void redisTutorialWorks() throws Exception {
         runTutorial("redis", conf("ha-agent-redis.yaml"), Map.of("group", GROUP), (workDir, specs) -> {
-            String page = page().substring(page().indexOf("\n## Redis"));
             StringBuilder settings = new StringBuilder();
-            Matcher lines =
-                    Pattern.compile("(?m)^ {7}((?!hactl)(?:#|[a-z-]+) .+)$").matcher(page);
-            while (lines.find()) {
-                settings.append(lines.group(1)).append('\n');
-            }
-            Matcher accounts = Pattern.compile("ACL SETUSER (\\w+) on >PASSWORD ([^`\\n]+(?:\\n +\\+[^`\\n]+)*)")
-                    .matcher(page);
-            while (accounts.find()) {
-                settings.append("user ").append(accounts.group(1)).append(" on >");
-                settings.append(passwordOf(accounts.group(1))).append(' ');
-                settings.append(accounts.group(2).replaceAll("\\s+", " ")).append('\n');
+            String page = tutorial("redis");
+            for (String line : page.substring(0, page.indexOf("3. **Start the master.**"))
+                    .lines()
+                    .toList()) {
+                if (line.startsWith(" ".repeat(7))) {
+                    settings.append(Pattern.compile("user (\\w+) on >PASSWORD")
+                            .matcher(line.strip())
+                            .replaceFirst(user -> Matcher.quoteReplacement(
+                                    "user " + user.group(1) + " on >" + passwordOf(user.group(1)))));
+                    settings.append('\n');
+                }
             }
             assertThat(settings).contains("replicaof 127.0.0.1 1", "user ha_agent", "user repl", "user app");
             List<DatabaseServer> servers = new ArrayList<>();
@@ -323,7 +322,7 @@ class GettingStartedIT {
 
     /** What the page says between these two. */
     private static String section(String from, String to) throws IOException {
-        String page = page();
+        String page = tutorial("mysql");
         int start = page.indexOf(from);
         return page.substring(start, page.indexOf(to, start));
     }
@@ -469,7 +468,7 @@ class GettingStartedIT {
 
     /** By the command of the page: new Redis servers all follow nobody. */
     private static void promoteFirstPrimary(String member) throws Exception {
-        assertThat(page()).contains("hactl promote cache-0001 cache-0001-a --reason \"" + REASON + "\"");
+        assertThat(tutorial("redis")).contains("hactl promote cache-0001 cache-0001-a --reason \"" + REASON + "\"");
         hactl("promote", GROUP, member, "--reason", REASON, "--no-wait");
     }
 
