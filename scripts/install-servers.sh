@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [prometheus] [browser] [systemd] [clients] [faketime] [dnsperf]   (default: all but the last two)
+#   scripts/install-servers.sh [mysql] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.4, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -351,16 +351,21 @@ install_systemd() {
   on_path systemd-nspawn >/dev/null || apt_install systemd-container
 }
 
+# For ioredis and the documentation site.
+install_node() {
+  on_path node >/dev/null || apt_install nodejs
+  on_path npm >/dev/null || apt_install npm
+}
+
 install_clients() {
   local source=$home/integration-tests/system-tests/src/test/clients target=$servers_dir/clients
   /usr/bin/python3 -c 'import redis.sentinel' 2>/dev/null || apt_install python3-redis
   /usr/bin/python3 -c 'import pymysql' 2>/dev/null || apt_install python3-pymysql
-  on_path node >/dev/null || apt_install nodejs
+  install_node
   if cmp -s "$source/package-lock.json" "$target/installed.json"; then
     say "clients: $target"
     return
   fi
-  on_path npm >/dev/null || apt_install npm
   say "clients: installing ioredis into $target"
   rm -rf "$target"
   mkdir -p "$target"
@@ -401,11 +406,11 @@ install_tools() {
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers are run on Linux only."
-[ $# -gt 0 ] || set -- mysql mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy prometheus browser systemd clients
+[ $# -gt 0 ] || set -- mysql mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | prometheus | browser | systemd | clients | faketime | dnsperf) ;;
-    *) fail "'$what' is not known (must be mysql, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, prometheus, browser, systemd, clients, faketime or dnsperf)." ;;
+    mysql | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
+    *) fail "'$what' is not known (must be mysql, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do

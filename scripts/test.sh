@@ -11,7 +11,7 @@ usage: scripts/test.sh [--full]
   (no option)  The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers
                the engine contract and a failover of MySQL, MariaDB, Redis and Elasticsearch.
                Installs these servers, BIND, Knot and Prometheus if they are missing.
-  --full       Every test, about 40 minutes: also Error Prone, 2,000 seeds, mutants, packages and the browser.
+  --full       Every test, about 40 minutes: also Error Prone, 2,000 seeds, mutants, packages, the browser and the documentation site.
                Also installs Valkey, the newest Redis, RocketMQ, PowerDNS, HAProxy, Chromium, systemd-nspawn and Sentinel clients.
 
 Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN. Otherwise they are listed as skipped.
@@ -69,6 +69,10 @@ mkdir -p target
 log=target/test.log
 errors=()
 SECONDS=0
+if [ "$tier" = full ]; then
+  say "building the documentation site"
+  scripts/build-docs.sh || errors+=("The documentation has dead links, or its site did not build: run scripts/build-docs.sh.")
+fi
 say "building and running the $tier tier; Maven's output goes to $log"
 # Maven goes on after a failed test, and the report decides the exit code.
 if ! mvn -B -ntp --fail-at-end -Dstyle.color=never -DskipITs=false -Dmaven.test.failure.ignore=true "${options[@]}" verify </dev/null 2>&1 |
