@@ -16,7 +16,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -92,7 +92,7 @@ public final class DnsBench implements Callable<Integer> {
                     + rate + " (must be 40 to 1000000, and 1 or more each)");
             return CommandLine.ExitCode.USAGE;
         }
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-dns-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-dns-");
         DnsTestZone zone = new DnsTestZone(nameCount);
         Path queries = Files.write(workDir.resolve("queries"), zone.queries());
         List<DnsServerUnderTest> servers = new ArrayList<>();

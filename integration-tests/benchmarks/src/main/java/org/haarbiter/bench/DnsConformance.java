@@ -15,7 +15,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.ClientSubnetOption;
 import org.xbill.DNS.CookieOption;
@@ -93,7 +93,7 @@ public final class DnsConformance implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-dns-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-dns-");
         DnsTestZone zone = new DnsTestZone(NAME_COUNT);
         try (DnsServerUnderTest dnsServer = createServer(workDir.resolve("server"), zone)) {
             dnsServer.start();

@@ -21,6 +21,7 @@ import org.haarbiter.testkit.DnsPrimaryResolver;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
 import picocli.CommandLine;
@@ -66,7 +67,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
             return CommandLine.ExitCode.USAGE;
         }
         System.out.println("conditions: profile " + profile);
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-names-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-names-");
         TestClusterSpec spec = new TestClusterSpec(
                         TestClusterSpec.Engine.MARIADB, MEMBERS, workDir, false, 3, profile, "lossless", "")
                 .withEmbeddedDns();
@@ -77,15 +78,15 @@ public final class DnsPropagationBench implements Callable<Integer> {
     }
 
     private int measure(TestCluster cluster) throws IOException {
-        String leader = cluster.awaitLeader(TIMEOUT);
+        String leader = cluster.masters().awaitLeader(TIMEOUT);
         List<Poller> pollers = new ArrayList<>();
-        for (int i = 0; i < cluster.masterNames().size(); i++) {
-            String master = cluster.masterNames().get(i);
+        for (int i = 0; i < cluster.masters().names().size(); i++) {
+            String master = cluster.masters().names().get(i);
             pollers.add(new Poller(
                     master.equals(leader) ? "the leader" : "the slower of the others",
-                    cluster.masterDnsAddresses().get(i)));
+                    cluster.dns().embeddedServers().get(i)));
         }
-        pollers.add(new Poller("BIND, which copies the zone", cluster.dns().address()));
+        pollers.add(new Poller("BIND, which copies the zone", cluster.dns().server().address()));
         double[] firstServerMillis = new double[runs];
         Map<String, double[]> delays = new LinkedHashMap<>();
         pollers.forEach(poller -> poller.start());

@@ -29,6 +29,7 @@ import org.haarbiter.testkit.cluster.PollingClients;
 import org.haarbiter.testkit.cluster.SentinelSystem;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -175,8 +176,8 @@ public final class FailoverBench implements Callable<Integer> {
         if (watchers > 0) {
             allSeries.add(measure((cluster, series) -> {
                 try (PollingClients pollers = new PollingClients(
-                        cluster.masterNames().stream()
-                                .map(cluster::adminAddress)
+                        cluster.masters().names().stream()
+                                .map(cluster.masters()::adminAddress)
                                 .toList(),
                         TestCluster.GROUP,
                         watchers)) {
@@ -215,7 +216,7 @@ public final class FailoverBench implements Callable<Integer> {
     private Series measure(Workload workload) throws IOException, SQLException, InterruptedException {
         Series series = new Series();
         while (series.results.size() < runs) {
-            Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-bench-");
+            Path workDir = WorkDirectories.createTemporary("ha-arbiter-bench-");
             TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault == Fault.PARTITION)
                     .withProfile(profileName())
                     .withMembers(members())
@@ -227,7 +228,7 @@ public final class FailoverBench implements Callable<Integer> {
                 workload.run(cluster, series);
             }
             // The servers' files of many runs would fill a directory that is in memory.
-            TestCluster.deleteWorkDirectory(workDir);
+            WorkDirectories.delete(workDir);
         }
         return series;
     }

@@ -13,12 +13,14 @@ import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
 import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.FaultScenario;
 import org.haarbiter.testkit.cluster.FaultScenarioRunner;
 import org.haarbiter.testkit.cluster.FaultScenarios;
 import org.haarbiter.testkit.cluster.SiteClients;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -143,7 +145,7 @@ public final class FaultsBench implements Callable<Integer> {
             throws IOException, SQLException {
         int next = 0;
         while (next < scenarios.size() && failed < MAX_FAILURES) {
-            Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-faults-");
+            Path workDir = WorkDirectories.createTemporary("ha-arbiter-faults-");
             try (TestCluster cluster = TestCluster.open(clusterSpec(targetEngine, workDir))) {
                 cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
                 boolean passed = true;
@@ -157,7 +159,7 @@ public final class FaultsBench implements Callable<Integer> {
                 }
             }
             try {
-                TestCluster.deleteWorkDirectory(workDir);
+                WorkDirectories.delete(workDir);
             } catch (IOException | UncheckedIOException e) {
                 System.out.println("      " + workDir + " is kept until the end: " + e.getMessage());
             }
@@ -193,7 +195,7 @@ public final class FaultsBench implements Callable<Integer> {
         }
         failed++;
         result.violations().forEach(b -> System.out.println("      " + b));
-        Path logDir = TestCluster.checkoutRoot()
+        Path logDir = Checkout.root()
                 .resolve("target")
                 .resolve("faults")
                 .resolve(runSeed + "-" + completed + "-" + result.engine().label() + "-"

@@ -14,13 +14,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.FakeFleet;
 import org.haarbiter.testkit.cluster.LargeFleet;
 import org.haarbiter.testkit.cluster.PollingClients;
 import org.haarbiter.testkit.cluster.ProcessStats;
-import org.haarbiter.testkit.cluster.TestCluster;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -232,7 +232,7 @@ public final class FleetBench implements Callable<Integer> {
     private Distribution timeHactl(ArbiterApi api, String... arguments) throws IOException, InterruptedException {
         double[] millis = new double[runs];
         for (int run = 0; run < runs; run++) {
-            List<String> command = new ArrayList<>(List.of(TestCluster.launcher("hactl")));
+            List<String> command = new ArrayList<>(List.of(Checkout.launcher("hactl")));
             command.addAll(List.of(arguments));
             ProcessBuilder builder = new ProcessBuilder(command);
             builder.environment().put("HA_MASTERS", api.addresses());

@@ -16,6 +16,7 @@ import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.cluster.ProcessStats;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -67,7 +68,7 @@ public final class IdleBench implements Callable<Integer> {
             throw new IllegalArgumentException("--shared " + sharedGroups + " (must be 0 to 20)");
         }
         System.out.println("conditions: profile " + profile);
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-idle-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-idle-");
         Map<String, Object> values = new LinkedHashMap<>();
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(engine, workDir, false).withProfile(profile))) {
@@ -108,7 +109,7 @@ public final class IdleBench implements Callable<Integer> {
         for (int i = 1; i <= cluster.spec().masters(); i++) {
             pids.put("master m" + i, cluster.master("m" + i).pid());
         }
-        for (DatabaseServer server : cluster.databases().servers()) {
+        for (DatabaseServer server : cluster.servers().group().servers()) {
             pids.put("agent " + server.name(), cluster.agent(server.name()).pid());
         }
         return pids;
@@ -119,10 +120,10 @@ public final class IdleBench implements Callable<Integer> {
         for (int i = 1; i <= sharedGroups; i++) {
             for (DatabaseServer server :
                     cluster.prepareGroup("shard-" + i, i, engine).servers()) {
-                cluster.copyAgentSettings(server.name(), directory);
+                cluster.agents().copyConfig(server.name(), directory);
             }
         }
-        long pid = cluster.startSharedAgent(directory).pid();
+        long pid = cluster.agents().startShared(directory).pid();
         for (int i = 1; i <= sharedGroups; i++) {
             cluster.api().awaitRecovered("shard-" + i, TestCluster.EXTRA_GROUP_MEMBERS, START_TIMEOUT);
         }

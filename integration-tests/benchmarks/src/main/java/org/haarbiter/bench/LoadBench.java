@@ -15,8 +15,8 @@ import java.util.concurrent.Callable;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.cluster.EnumNames;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -125,7 +125,7 @@ public final class LoadBench implements Callable<Integer> {
             throws IOException, SQLException {
         String profileName = profile.name().toLowerCase(Locale.ROOT);
         Path directory = workDir.toString().isEmpty()
-                ? TestCluster.tempWorkDirectory("ha-arbiter-load-")
+                ? WorkDirectories.createTemporary("ha-arbiter-load-")
                 : Files.createDirectories(workDir.resolve(profileName + "-" + groupCount));
         Duration duration = Duration.ofSeconds(seconds / groups.size());
         Duration idleTime = Duration.ofMillis((long) (duration.toMillis() * IDLE_FRACTION));

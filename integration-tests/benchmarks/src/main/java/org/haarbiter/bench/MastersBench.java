@@ -18,6 +18,7 @@ import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -62,7 +63,7 @@ public final class MastersBench implements Callable<Integer> {
             return CommandLine.ExitCode.USAGE;
         }
         System.out.println("conditions: profile " + profile);
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-bench-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-bench-");
         double[] coldStartMillis = new double[runs];
         double[] reelectionMillis = new double[runs];
         long changes;
@@ -87,9 +88,9 @@ public final class MastersBench implements Callable<Integer> {
 
     /** The time from the SIGKILL of the leader until another master knows that it leads. The killed master is back when this returns. */
     private static double nextLeaderMillis(TestCluster cluster) throws IOException {
-        String leader = cluster.awaitLeader(TIMEOUT);
+        String leader = cluster.masters().awaitLeader(TIMEOUT);
         List<String> others =
-                cluster.masterNames().stream().filter(m -> !m.equals(leader)).toList();
+                cluster.masters().names().stream().filter(m -> !m.equals(leader)).toList();
         long killNanos = System.nanoTime();
         cluster.master(leader).kill9();
         double millis = millisUntilLeader(cluster, others, killNanos);
@@ -104,7 +105,7 @@ public final class MastersBench implements Callable<Integer> {
      * up for long.
      */
     private static double firstLeaderMillis(TestCluster cluster) throws IOException {
-        List<String> masters = cluster.masterNames();
+        List<String> masters = cluster.masters().names();
         for (String master : masters) {
             cluster.master(master).kill9();
         }
@@ -113,7 +114,7 @@ public final class MastersBench implements Callable<Integer> {
         }
         cluster.master(masters.get(0)).start();
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (cluster.api().localStatus(cluster.adminAddress(masters.get(0))) == null) {
+        while (cluster.api().localStatus(cluster.masters().adminAddress(masters.get(0))) == null) {
             pauseOrTimeOut(POLL_NANOS, deadline, masters.get(0) + " answers");
         }
         long startNanos = System.nanoTime();
@@ -130,7 +131,7 @@ public final class MastersBench implements Callable<Integer> {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (true) {
             for (String master : masters) {
-                StatusView status = cluster.api().localStatus(cluster.adminAddress(master));
+                StatusView status = cluster.api().localStatus(cluster.masters().adminAddress(master));
                 if (status != null && status.leader().equals(master)) {
                     return (System.nanoTime() - sinceNanos) / 1e6;
                 }
@@ -152,8 +153,8 @@ public final class MastersBench implements Callable<Integer> {
     /** The leadership that all masters agree on; null if they don't agree, or a master doesn't answer. */
     private static @Nullable Leadership leadership(TestCluster cluster) {
         Leadership agreed = null;
-        for (String master : cluster.masterNames()) {
-            StatusView status = cluster.api().localStatus(cluster.adminAddress(master));
+        for (String master : cluster.masters().names()) {
+            StatusView status = cluster.api().localStatus(cluster.masters().adminAddress(master));
             if (status == null || status.leader().isEmpty()) {
                 return null;
             }

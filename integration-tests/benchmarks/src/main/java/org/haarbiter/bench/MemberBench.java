@@ -30,8 +30,8 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.MemberFleet;
 import org.haarbiter.testkit.cluster.ProcessStats;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -95,7 +95,7 @@ public final class MemberBench implements Callable<Integer> {
             System.err.println("--runs " + runs + ", --shards " + shards + " (must be 0 or more, and 1 to 4096 each)");
             return CommandLine.ExitCode.USAGE;
         }
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-member-bench-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-member-bench-");
         try (MemberFleet fleet =
                 new MemberFleet(workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.NONE, part -> {})) {
             fleet.warmUp();
@@ -140,7 +140,7 @@ public final class MemberBench implements Callable<Integer> {
             // Both kinds of clients are to see the same time.
             MemberFleet.awaitLedger(ledger, 1, clients);
             try (WriteWorkload direct = WriteWorkload.start(
-                    fleet.cluster().dnsTarget(),
+                    fleet.cluster().dns().writeTarget(),
                     WriteWorkload.Config.of(4, RATE).withFirstId(1 + 1_000_000L * run))) {
                 MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * RATE, clients);
                 primary.kill9();
@@ -183,14 +183,14 @@ public final class MemberBench implements Callable<Integer> {
         double serviceCpuAfterReads = ProcessStats.cpuSeconds(servicePid);
         int writes;
         try (WriteWorkload direct = WriteWorkload.start(
-                fleet.cluster().dnsTarget(), WriteWorkload.Config.of(4, RATE).withFirstId(1_000_000_000L))) {
+                fleet.cluster().dns().writeTarget(), WriteWorkload.Config.of(4, RATE).withFirstId(1_000_000_000L))) {
             LockSupport.parkNanos(Duration.ofSeconds(COST_SECONDS).toNanos());
             writes = direct.history().ids().size();
         }
         double cpuAfterInserts = ProcessStats.cpuSeconds(serverPid);
         int selects;
         try (ReadWorkload direct = ReadWorkload.start(
-                fleet.cluster().dnsTarget(),
+                fleet.cluster().dns().writeTarget(),
                 DataClient.jdbc(),
                 List.of(new HistoryChecker.Writer(1_000_000_000L, 1_000_000_001L)),
                 READ_TEST_RATE * READS_PER_BINDING,
@@ -278,7 +278,7 @@ public final class MemberBench implements Callable<Integer> {
     private void measureLatencies(MemberFleet fleet, Path workDir)
             throws IOException, SQLException, InterruptedException {
         int maxShards = shards.stream().mapToInt(Integer::intValue).max().orElse(0);
-        for (SqlServer server : fleet.cluster().sqlGroup().servers()) {
+        for (SqlServer server : fleet.cluster().servers().sqlGroup().servers()) {
             // The lab's are made for a handful of tables: each statement would open its own anew.
             server.executeAsRoot(
                     "SET GLOBAL table_definition_cache=20000",
@@ -327,7 +327,7 @@ public final class MemberBench implements Callable<Integer> {
         long deadline = System.nanoTime() + CATCH_UP_TIMEOUT.toNanos();
         String executed =
                 fleet.primary().queryAsRoot("SELECT @@GLOBAL.gtid_executed").replaceAll("\\s", "");
-        for (SqlServer server : fleet.cluster().sqlGroup().servers()) {
+        for (SqlServer server : fleet.cluster().servers().sqlGroup().servers()) {
             while (!server.queryAsRoot("SELECT GTID_SUBSET('" + executed + "', @@GLOBAL.gtid_executed)")
                     .equals("1")) {
                 if (System.nanoTime() - deadline > 0) {

@@ -28,6 +28,7 @@ import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SentinelProcess;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.SentinelSystem;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -159,9 +160,9 @@ final class OverloadScenario implements AutoCloseable {
         groups.add(new LoadedGroup(
                 TestCluster.GROUP,
                 system,
-                cluster.databases().servers(),
-                cluster.anyMemberTarget(),
-                cluster.dataClient(),
+                cluster.servers().group().servers(),
+                cluster.servers().anyMemberTarget(),
+                cluster.servers().dataClient(),
                 spec.rate()));
         for (int i = 1; i < spec.groups(); i++) {
             String name = "group%02d".formatted(i);
@@ -171,7 +172,7 @@ final class OverloadScenario implements AutoCloseable {
                     system,
                     added.servers(),
                     new WriteWorkload.DnsName(
-                            cluster.dns().address(),
+                            cluster.dns().server().address(),
                             name + "-rw." + TestCluster.ZONE + ".",
                             added.servers().get(0).address().port()),
                     spec.extraEngine().isSql() ? DataClient.jdbc() : DataClient.redis(),
@@ -209,7 +210,7 @@ final class OverloadScenario implements AutoCloseable {
         }
         for (int downAfter : DOWN_AFTER_MILLIS) {
             String name = "sentinel" + downAfter;
-            ReplicatedGroup<? extends DatabaseServer> added = cluster.startUnmanagedGroup(
+            ReplicatedGroup<? extends DatabaseServer> added = cluster.servers().startUnmanagedGroup(
                     name, FIRST_SENTINEL_GROUP + monitored.size(), TestClusterSpec.Engine.REDIS);
             SentinelSystem.configureForSentinel(added.servers());
             monitored.add(
@@ -294,7 +295,7 @@ final class OverloadScenario implements AutoCloseable {
     /** Starts busy processes and builds. A compiler's run takes files, memory and processors, and then begins again. */
     private void startBusyProcesses(Duration duration) throws IOException {
         String loopPrefix = "while [ $SECONDS -lt " + duration.toSeconds() + " ]; do ";
-        Path home = TestCluster.checkoutRoot();
+        Path home = Checkout.root();
         Path classes = cluster.spec().workDir().resolve("build");
         String build = "rm -rf " + classes + "; mkdir -p " + classes + "; javac -nowarn -proc:none -d " + classes
                 + " -cp '" + home.resolve("integration-tests/benchmarks/target/lib") + "/*' $(find "
@@ -375,8 +376,8 @@ final class OverloadScenario implements AutoCloseable {
                 throw new IOException("no master tells its term within " + RECOVERY_TIMEOUT.toSeconds() + " s");
             }
             LockSupport.parkNanos(100_000_000);
-            for (String master : cluster.masterNames()) {
-                StatusView status = cluster.api().localStatus(cluster.adminAddress(master));
+            for (String master : cluster.masters().names()) {
+                StatusView status = cluster.api().localStatus(cluster.masters().adminAddress(master));
                 newest = status == null ? newest : Math.max(newest, status.term());
             }
         }

@@ -83,7 +83,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
     static ScriptBaseline start(TestCluster cluster, DatabaseServer primary) throws IOException {
         cluster.stopArbiter();
         ScriptBaseline baseline = new ScriptBaseline(cluster, primary);
-        for (DatabaseServer server : cluster.databases().servers()) {
+        for (DatabaseServer server : cluster.servers().group().servers()) {
             Path settings =
                     cluster.spec().workDir().resolve("agent-" + server.name()).resolve("ha-agent.yaml");
             Node node = new Node(server, AgentSettings.read(settings).server().open());
@@ -284,7 +284,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
 
     @Override
     public WriteWorkload.Target target(FailoverRun.Client client) {
-        return cluster.anyMemberTarget();
+        return cluster.servers().anyMemberTarget();
     }
 
     @Override

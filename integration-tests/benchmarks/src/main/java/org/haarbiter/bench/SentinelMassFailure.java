@@ -18,7 +18,7 @@ import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.FakeAgent;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
@@ -39,7 +39,7 @@ final class SentinelMassFailure implements AutoCloseable {
     /** Prints how long each struck group was without writes, and how many still were when the time was up. */
     static void run(int groups, int downAfterMillis) throws IOException, InterruptedException {
         try (SentinelMassFailure scenario = new SentinelMassFailure()) {
-            scenario.start(groups, downAfterMillis, TestCluster.tempWorkDirectory("ha-arbiter-sentinel-"));
+            scenario.start(groups, downAfterMillis, WorkDirectories.createTemporary("ha-arbiter-sentinel-"));
             scenario.killPrimaries(groups / MassFailureBench.VICTIM_RATIO);
         }
     }

@@ -11,7 +11,7 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.SiteLossScenario;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -50,7 +50,7 @@ public final class SiteLossBench implements Callable<Integer> {
         // The agents run in this process, and would print thousands of lines about their lost connections.
         Logger.getLogger("").setLevel(Level.SEVERE);
         SiteLossScenario.Outcome outcome =
-                SiteLossScenario.run(groups, TestCluster.tempWorkDirectory("ha-arbiter-bench-"), profile, "");
+                SiteLossScenario.run(groups, WorkDirectories.createTemporary("ha-arbiter-bench-"), profile, "");
         System.out.println("conditions: profile " + profile + ", first failover of new processes, servers in memory");
         outcome.messages().forEach(message -> System.out.println("the leader said: " + message));
         Distribution writeRecovery = Distribution.of(

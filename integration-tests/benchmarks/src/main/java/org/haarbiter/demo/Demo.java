@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
+import org.awaitility.core.ConditionTimeoutException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
@@ -23,6 +24,7 @@ import org.haarbiter.testkit.cluster.Fault;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -108,7 +110,7 @@ public final class Demo implements Callable<Integer> {
                     "--fault partition: " + VirtualNetwork.unavailableReason().get());
             return 1;
         }
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-demo-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
         log("everything's files are in " + workDir);
         boolean elasticsearch = engine == TestClusterSpec.Engine.ELASTICSEARCH;
         if (elasticsearch && separateHosts) {
@@ -141,7 +143,7 @@ public final class Demo implements Callable<Integer> {
     /** Keeps the logs if the demo didn't end well; returns the exit code. */
     static int finish(int exitCode, Path workDir) throws IOException {
         if (exitCode != 0) {
-            Path logs = TestCluster.saveLogs(workDir, Files.createTempDirectory("ha-arbiter-demo-logs-"));
+            Path logs = WorkDirectories.saveLogs(workDir, Files.createTempDirectory("ha-arbiter-demo-logs-"));
             System.err.println("==> the logs of all servers, agents and masters are kept in " + logs);
         }
         return exitCode;
@@ -153,7 +155,7 @@ public final class Demo implements Callable<Integer> {
                 TestClusterSpec.of(engine, workDir, separateHosts).withProfile(PROFILE))) {
             DatabaseServer primary = cluster.awaitPrimary(START_TIMEOUT);
             log("the group was adopted: " + primary.name() + " (" + primary.address() + ") is primary, and "
-                    + cluster.writeName() + " points to it");
+                    + cluster.dns().writeName() + " points to it");
             // Its replicas are on their way to it, and a cluster isn't promoted before it was compared with the
             // primary.
             cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
@@ -162,7 +164,7 @@ public final class Demo implements Callable<Integer> {
             log("a client writes " + rate + (engine.isSql() ? " rows" : elasticsearch ? " documents" : " keys")
                     + " a second"
                     + (waitReplicas > 0 ? ", each with WAIT " + waitReplicas + "," : "") + " through "
-                    + cluster.writeName()
+                    + cluster.dns().writeName()
                     + "; then: "
                     + fault.label() + " " + primary.name());
             FailoverRun.Result result = FailoverRun.run(
@@ -181,7 +183,7 @@ public final class Demo implements Callable<Integer> {
             }
             if (engine == TestClusterSpec.Engine.REDIS) {
                 log("clients of Redis Sentinel ask any of "
-                        + cluster.sentinels().stream().map(HostPort::toString).collect(Collectors.joining(", "))
+                        + cluster.masters().sentinelAddresses().stream().map(HostPort::toString).collect(Collectors.joining(", "))
                         + " for the primary of " + TestCluster.GROUP);
             }
             if (keep) {
@@ -198,7 +200,7 @@ public final class Demo implements Callable<Integer> {
 
     /** The client that the demo writes with. */
     public static DataClient writeClient(TestCluster cluster, int waitReplicas) {
-        return waitReplicas == 0 ? cluster.dataClient() : DataClient.redisWithWait(waitReplicas, WAIT_MILLIS);
+        return waitReplicas == 0 ? cluster.servers().dataClient() : DataClient.redisWithWait(waitReplicas, WAIT_MILLIS);
     }
 
     /** True if a client with this engine and wait was never promised that acknowledged writes stay. */
@@ -269,7 +271,7 @@ public final class Demo implements Callable<Integer> {
                 try {
                     cluster.recover(START_TIMEOUT);
                     log("the group is whole");
-                } catch (IOException | IllegalStateException e) {
+                } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
                     log("the group isn't whole (scripts/hactl why " + TestCluster.GROUP + " says more): "
                             + e.getMessage());
                 }
@@ -279,7 +281,7 @@ public final class Demo implements Callable<Integer> {
 
     /** The console's URL for a browser on this machine. */
     static String consoleUrl(TestCluster cluster) {
-        return "http://" + cluster.adminAddress(cluster.masterNames().get(0)) + "/console/";
+        return "http://" + cluster.masters().adminAddress(cluster.masters().names().get(0)) + "/console/";
     }
 
     static void log(String text) {

@@ -15,6 +15,7 @@ import org.haarbiter.testkit.cluster.MemberFleet;
 import org.haarbiter.testkit.cluster.SearchClients;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -79,7 +80,7 @@ public final class MemberDemo implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-demo-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
         Demo.log("everything's files are in " + workDir);
         Demo.log(
                 "starting BIND, 3 masters, 2 groups of 3 MySQL servers for the members, 3 Redis servers in each of two centres, 2 Elasticsearch"
@@ -124,7 +125,7 @@ public final class MemberDemo implements Callable<Integer> {
         };
         if (fault == Target.PARTITION) {
             Demo.log("the host of " + victim.name() + " is cut off");
-            fleet.cluster().setIsolated(victim.name(), true);
+            fleet.cluster().servers().setIsolated(victim.name(), true);
             return victim.name();
         }
         Demo.log((fault == Target.HANG ? "SIGSTOP of " : "kill -9 of ") + victim.name());
@@ -179,7 +180,7 @@ public final class MemberDemo implements Callable<Integer> {
         }
         if (fault == Target.PARTITION || fault == Target.SITE) {
             Demo.log("the network is whole again");
-            fleet.cluster().network().healAll();
+            fleet.cluster().topology().network().healAll();
         }
         if (fault == Target.ELASTICSEARCH) {
             Demo.log(victim + " is started again, and gets from the stream what it lacks");
@@ -188,7 +189,7 @@ public final class MemberDemo implements Callable<Integer> {
         CommandOutput verification = fleet.runCommand("verify", "--wait", "60", "--ledger", ledger);
         Demo.log(victim + " struck: " + verification.combined().strip());
         if (keep) {
-            String hostPrefix = String.join(" ", fleet.cluster().clientHost().commandPrefix());
+            String hostPrefix = String.join(" ", fleet.cluster().topology().clientHost().commandPrefix());
             Demo.log("everything is left running. Open " + Demo.consoleUrl(fleet.cluster())
                     + (hostPrefix.isEmpty() ? "" : " with a browser that you start as below")
                     + ", or try, in another terminal:");

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -42,7 +42,7 @@ public final class SharedResources implements BeforeAllCallback, TestWatcher, Af
 
     @Override
     public void beforeAll(ExtensionContext context) throws IOException {
-        workDir = TestCluster.newWorkDirectory("ha-arbiter-" + name + "-");
+        workDir = WorkDirectories.create("ha-arbiter-" + name + "-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
     }
 
@@ -55,7 +55,7 @@ public final class SharedResources implements BeforeAllCallback, TestWatcher, Af
     public void afterAll(ExtensionContext context) throws IOException {
         assertAll("closing the shared resources", closers);
         if (!failed && context.getExecutionException().isEmpty()) {
-            TestCluster.deleteWorkDirectory(workDir());
+            WorkDirectories.delete(workDir());
         }
     }
 }

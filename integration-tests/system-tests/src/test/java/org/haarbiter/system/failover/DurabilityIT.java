@@ -19,6 +19,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -35,7 +36,7 @@ class DurabilityIT {
             value = TestClusterSpec.Engine.class,
             names = {"MARIADB", "MYSQL"})
     void reducedAcksAreLoggedBeforeTheyTakeEffect(TestClusterSpec.Engine engine) throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-durability-");
+        Path workDir = WorkDirectories.create("ha-arbiter-durability-");
         System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 engine, MEMBERS, workDir, false, 3, "normal", "lossless", "sync-replica-timeout-millis: 2000\n");
@@ -46,7 +47,7 @@ class DurabilityIT {
             verifyNoSyncReplicaPolicies(cluster);
             verifyChangeToBoundedAndBack(cluster);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** The outsider acknowledges while a member is down, so the primary counts as many semi-sync replicas as before. */
@@ -59,7 +60,7 @@ class DurabilityIT {
                 new HostPort("127.0.1.99", primary.address().port()),
                 99,
                 cluster.spec().workDir());
-        SqlServer member = cluster.sqlGroup().servers().stream()
+        SqlServer member = cluster.servers().sqlGroup().servers().stream()
                 .filter(server -> server != primary)
                 .findFirst()
                 .orElseThrow();
@@ -144,7 +145,7 @@ class DurabilityIT {
         assertThat(primary.queryAsRoot("SELECT @@global." + setting))
                 .as(group.problems().toString())
                 .isEqualTo(mysql ? "4294967295" : "1");
-        SqlServer replica = cluster.sqlGroup().servers().stream()
+        SqlServer replica = cluster.servers().sqlGroup().servers().stream()
                 .filter(server -> server != primary)
                 .findFirst()
                 .orElseThrow();
@@ -170,14 +171,14 @@ class DurabilityIT {
 
     private static void verifyNoSyncReplicaPolicies(TestCluster cluster) throws Exception {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
-        List<SqlServer> replicas = cluster.sqlGroup().servers().stream()
+        List<SqlServer> replicas = cluster.servers().sqlGroup().servers().stream()
                 .filter(server -> server != primary)
                 .toList();
         WriteWorkload load = WriteWorkload.start(
-                cluster.dnsTarget(),
+                cluster.dns().writeTarget(),
                 WriteWorkload.Config.of(4, WRITES_PER_SECOND)
-                        .withWarmServers(cluster.addresses())
-                        .withHost(cluster.clientHost()));
+                        .withWarmServers(cluster.servers().addresses())
+                        .withHost(cluster.topology().clientHost()));
         try (load) {
             load.awaitAcknowledged(WRITES_PER_SECOND, TIMEOUT);
             replicas.forEach(SqlServer::kill9);

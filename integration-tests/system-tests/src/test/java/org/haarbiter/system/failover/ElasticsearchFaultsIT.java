@@ -29,6 +29,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -72,7 +73,7 @@ class ElasticsearchFaultsIT {
     @Test
     void faultsLeaveOneWritableClusterAndLoseNoWrites() throws IOException, SQLException {
         RootPrivileges.assumeNetworkNamespaces();
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-es-faults-");
+        Path workDir = WorkDirectories.create("ha-arbiter-es-faults-");
         System.out.println("ELASTICSEARCH: evidence is kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.ELASTICSEARCH,
@@ -97,8 +98,8 @@ class ElasticsearchFaultsIT {
 
             verifySitePartition(cluster, second);
             assertThat(awaitRecovered(cluster)).isEqualTo(first);
-            assertThat(cluster.dataClient().summary(second))
-                    .isEqualTo(cluster.dataClient().summary(first));
+            assertThat(cluster.servers().dataClient().summary(second))
+                    .isEqualTo(cluster.servers().dataClient().summary(first));
 
             ElasticsearchNode elected = first.electedMaster();
             assertThat(verifyFailover(cluster, "the elected node hangs", c -> elected.freeze(), c -> elected.thaw()))
@@ -110,7 +111,7 @@ class ElasticsearchFaultsIT {
                     .isEqualTo(first);
             verifyNodeFaultCausesNoFailover(cluster, first, "dead", ElasticsearchNode::kill9, node -> {});
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private interface NodeStep {
@@ -127,7 +128,7 @@ class ElasticsearchFaultsIT {
                 cluster.nodes().stream().filter(n -> n != elected).findFirst().orElseThrow();
         String message = "Node " + node.name() + " is " + state;
         try (WriteWorkload load =
-                WriteWorkload.start(testCluster.dnsTarget(), behaviour(testCluster, testCluster.clientHost("south")))) {
+                WriteWorkload.start(testCluster.dns().writeTarget(), behaviour(testCluster, testCluster.topology().clientHost("south")))) {
             load.awaitAcknowledged(3 * WRITES, TIMEOUT);
             long faultedAt = System.nanoTime();
             injectFault.apply(node);
@@ -174,7 +175,7 @@ class ElasticsearchFaultsIT {
     private void verifyFullDiskIsReported(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
         long epoch = currentGroup(testCluster).epoch();
         WriteWorkload load =
-                WriteWorkload.start(testCluster.dnsTarget(), behaviour(testCluster, testCluster.clientHost("south")));
+                WriteWorkload.start(testCluster.dns().writeTarget(), behaviour(testCluster, testCluster.topology().clientHost("south")));
         try (load) {
             load.awaitAcknowledged(3 * WRITES, TIMEOUT);
             request(cluster, "PUT", "/_cluster/settings", EXCEEDED_WATERMARKS);
@@ -212,7 +213,7 @@ class ElasticsearchFaultsIT {
     }
 
     private static ElasticsearchCluster otherCluster(TestCluster testCluster, ElasticsearchCluster cluster) {
-        return testCluster.databases().servers().stream()
+        return testCluster.servers().group().servers().stream()
                 .filter(c -> c != cluster)
                 .map(ElasticsearchCluster.class::cast)
                 .findFirst()
@@ -224,7 +225,7 @@ class ElasticsearchFaultsIT {
             throws IOException {
         ElasticsearchCluster oldPrimary = (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
         WriteWorkload load =
-                WriteWorkload.start(cluster.anyMemberTarget(), behaviour(cluster, cluster.clientHost("south")));
+                WriteWorkload.start(cluster.servers().anyMemberTarget(), behaviour(cluster, cluster.topology().clientHost("south")));
         try (load) {
             load.awaitAcknowledged(3 * WRITES, TIMEOUT);
             long faultedAt = System.nanoTime();
@@ -244,22 +245,22 @@ class ElasticsearchFaultsIT {
     }
 
     private void verifySitePartition(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
-        testCluster.transferLeadership("m3", TIMEOUT);
-        String site = testCluster.siteOf(cluster);
+        testCluster.masters().transferLeadership("m3", TIMEOUT);
+        String site = testCluster.servers().siteOf(cluster);
         String otherSite = site.equals("north") ? "south" : "north";
-        List<VirtualNetwork.Node> siteNodes = testCluster.siteHosts(site);
-        List<VirtualNetwork.Node> otherNodes = new ArrayList<>(testCluster.siteHosts(otherSite));
-        otherNodes.addAll(testCluster.siteHosts("west"));
+        List<VirtualNetwork.Node> siteNodes = testCluster.topology().siteHosts(site);
+        List<VirtualNetwork.Node> otherNodes = new ArrayList<>(testCluster.topology().siteHosts(otherSite));
+        otherNodes.addAll(testCluster.topology().siteHosts("west"));
         WriteWorkload outside =
-                WriteWorkload.start(testCluster.dnsTarget(), behaviour(testCluster, testCluster.clientHost(otherSite)));
+                WriteWorkload.start(testCluster.dns().writeTarget(), behaviour(testCluster, testCluster.topology().clientHost(otherSite)));
         WriteWorkload inside = WriteWorkload.start(
-                testCluster.anyMemberTarget(), behaviour(testCluster, testCluster.clientHost(site)));
+                testCluster.servers().anyMemberTarget(), behaviour(testCluster, testCluster.topology().clientHost(site)));
         try (outside;
                 inside) {
             outside.awaitAcknowledged(3 * WRITES, TIMEOUT);
             inside.awaitAcknowledged(3 * WRITES, TIMEOUT);
             long partitionedAt = System.nanoTime();
-            testCluster.network().partition(siteNodes, otherNodes);
+            testCluster.topology().network().partition(siteNodes, otherNodes);
             WriteHistory.Outage outage = outside.awaitOutageEnd(partitionedAt, cluster.address(), TIMEOUT);
             outside.awaitAcknowledged(outside.history().ids().size() + 5 * WRITES, TIMEOUT);
             System.out.printf(
@@ -268,7 +269,7 @@ class ElasticsearchFaultsIT {
                     outage.durationMillis(),
                     lastAckMillis(inside, partitionedAt),
                     outage.firstNewMillis());
-            testCluster.network().healAll();
+            testCluster.topology().network().healAll();
             inside.awaitAcknowledged(inside.history().ids().size() + WRITES, TIMEOUT);
         }
         checkHistory(testCluster, "the site is cut off", cluster, List.of(outside, inside));
@@ -286,7 +287,7 @@ class ElasticsearchFaultsIT {
         assertThat(newPrimary).isNotEqualTo(oldPrimary);
         List<WriteHistory.Acknowledgement> acks =
                 loads.stream().flatMap(load -> load.history().acks().stream()).toList();
-        Set<Long> present = new HashSet<>(cluster.dataClient().storedIds(newPrimary, 0));
+        Set<Long> present = new HashSet<>(cluster.servers().dataClient().storedIds(newPrimary, 0));
         HistoryChecker.CheckResult verdict = HistoryChecker.check(
                 List.of(oldPrimary.address(), newPrimary.address()), acks, List.of(), List.of(), present, true);
         assertThat(verdict.lost()).as("%s: acknowledged and lost", description).isEmpty();
@@ -302,7 +303,7 @@ class ElasticsearchFaultsIT {
     /** Waits until all is well, and hands back the primary. Nodes that an agent has killed are started, as a service manager does. */
     private static ElasticsearchCluster awaitRecovered(TestCluster cluster) {
         await(cluster, "is whole, without any problem", group -> {
-            cluster.databases().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
+            cluster.servers().group().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
             return ArbiterApi.isRecovered(group, 2) && group.problems().isEmpty();
         });
         return (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
@@ -346,10 +347,10 @@ class ElasticsearchFaultsIT {
     private WriteWorkload.Config behaviour(TestCluster cluster, Host host) {
         firstId += 1_000_000;
         return WriteWorkload.Config.of(4, WRITES)
-                .withWarmServers(cluster.addresses())
+                .withWarmServers(cluster.servers().addresses())
                 .withFirstId(firstId)
                 .withHost(host)
-                .withClient(cluster.dataClient());
+                .withClient(cluster.servers().dataClient());
     }
 
     private static void request(ElasticsearchCluster cluster, String method, String path, String body)

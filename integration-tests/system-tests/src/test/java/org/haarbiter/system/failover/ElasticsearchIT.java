@@ -22,6 +22,7 @@ import org.haarbiter.testkit.cluster.Fault;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -44,7 +45,7 @@ class ElasticsearchIT {
 
     @Test
     void clusterSurvivesNodeFailureAndFailsOverAsUnit() throws IOException, SQLException, InterruptedException {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-es-");
+        Path workDir = WorkDirectories.create("ha-arbiter-es-");
         System.out.println("ELASTICSEARCH: evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
@@ -74,14 +75,14 @@ class ElasticsearchIT {
             DatabaseServer oldPrimary = cluster.database(failover.from());
             oldPrimary.restart();
             awaitRecovered(cluster);
-            assertThat(cluster.dataClient().summary(oldPrimary))
-                    .isEqualTo(cluster.dataClient().summary(cluster.database(failover.to())));
-            assertThat(cluster.dataClient().summary(cluster.database(PINNED_CLUSTER)))
+            assertThat(cluster.servers().dataClient().summary(oldPrimary))
+                    .isEqualTo(cluster.servers().dataClient().summary(cluster.database(failover.to())));
+            assertThat(cluster.servers().dataClient().summary(cluster.database(PINNED_CLUSTER)))
                     .as("the cluster of the class was fed through all switches")
-                    .isEqualTo(cluster.dataClient().summary(oldPrimary));
+                    .isEqualTo(cluster.servers().dataClient().summary(oldPrimary));
             verifyTrafficClassRemoval(cluster);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** Its cluster hangs, and it falls back to the backup, never to the cluster that takes the writes; and comes home. */
@@ -146,13 +147,13 @@ class ElasticsearchIT {
 
     /** What the DNS server says of a name. */
     private static List<String> addresses(TestCluster cluster, String name) throws IOException {
-        return DnsQuery.query(cluster.dns().address(), name + "." + TestCluster.ZONE, "A");
+        return DnsQuery.query(cluster.dns().server().address(), name + "." + TestCluster.ZONE, "A");
     }
 
     /** Nodes that an agent has killed are started, as a service manager does. */
     private static void awaitRecovered(TestCluster cluster) {
         cluster.api().await(TestCluster.GROUP, "is whole", TIMEOUT, group -> {
-            cluster.databases().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
+            cluster.servers().group().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
             return ArbiterApi.isRecovered(group, MEMBERS);
         });
     }
@@ -171,10 +172,10 @@ class ElasticsearchIT {
             throws IOException {
         ElasticsearchNode elected = cluster.electedMaster();
         try (WriteWorkload load = WriteWorkload.start(
-                testCluster.dnsTarget(),
+                testCluster.dns().writeTarget(),
                 WriteWorkload.Config.of(4, WRITES)
-                        .withWarmServers(testCluster.addresses())
-                        .withClient(testCluster.dataClient()))) {
+                        .withWarmServers(testCluster.servers().addresses())
+                        .withClient(testCluster.servers().dataClient()))) {
             load.awaitAcknowledged(3 * WRITES, TIMEOUT);
             elected.kill9();
             load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);

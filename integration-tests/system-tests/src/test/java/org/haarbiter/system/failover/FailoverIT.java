@@ -18,6 +18,7 @@ import org.haarbiter.testkit.cluster.FailoverRun;
 import org.haarbiter.testkit.cluster.Fault;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -43,12 +44,12 @@ class FailoverIT {
         Path workDir = workDirectory();
         try (TestCluster cluster = TestCluster.open(
                 TestClusterSpec.of(TestClusterSpec.Engine.MYSQL, workDir, false).withProfile(DEFAULT_PROFILE))) {
-            FailoverRun.Result switchover = replacePrimary(cluster, Fault.SWITCHOVER, cluster.dataClient(), 1);
+            FailoverRun.Result switchover = replacePrimary(cluster, Fault.SWITCHOVER, cluster.servers().dataClient(), 1);
             assertThat(recordedSwitch(cluster, switchover).kind()).isEqualTo("switchover");
             verifyLosslessFailover(
-                    cluster, replacePrimary(cluster, Fault.KILL, cluster.dataClient(), FailoverRun.IDS_PER_RUN));
+                    cluster, replacePrimary(cluster, Fault.KILL, cluster.servers().dataClient(), FailoverRun.IDS_PER_RUN));
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     @Test
@@ -68,7 +69,7 @@ class FailoverIT {
             FailoverRun.Result result = replacePrimary(cluster, Fault.KILL, DataClient.redisWithWait(1, 200), 1);
             assertThat(recordedSwitch(cluster, result).kind()).isEqualTo("failover");
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     @Test
@@ -79,11 +80,11 @@ class FailoverIT {
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
                         .withNodes(1))) {
             SwitchView switchView =
-                    recordedSwitch(cluster, replacePrimary(cluster, Fault.KILL, cluster.dataClient(), 1));
+                    recordedSwitch(cluster, replacePrimary(cluster, Fault.KILL, cluster.servers().dataClient(), 1));
             assertThat(switchView.kind()).isEqualTo("failover");
             assertThat(switchView.safety().proof()).contains("lossless");
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     @ParameterizedTest
@@ -97,13 +98,13 @@ class FailoverIT {
         Path workDir = workDirectory();
         try (TestCluster cluster = TestCluster.open(
                 TestClusterSpec.of(engine, workDir, separateHosts).withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
-            verifyLosslessFailover(cluster, replacePrimary(cluster, fault, cluster.dataClient(), 1));
+            verifyLosslessFailover(cluster, replacePrimary(cluster, fault, cluster.servers().dataClient(), 1));
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static Path workDirectory() throws IOException {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-it-");
+        Path workDir = WorkDirectories.create("ha-arbiter-it-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         return workDir;
     }
@@ -127,8 +128,8 @@ class FailoverIT {
         assertThat(result.to()).isNotEqualTo(result.from());
         assertThat(recordedSwitch(cluster, result).outcome()).isEqualTo("completed");
         verifyOutage(recordedSwitch(cluster, result), fault);
-        assertThat(cluster.dns().lookUp(cluster.writeName()))
-                .as("address of %s", cluster.writeName())
+        assertThat(cluster.dns().server().lookUp(cluster.dns().writeName()))
+                .as("address of %s", cluster.dns().writeName())
                 .hasValue(cluster.database(result.to()).address().host());
         verifyOldPrimaryIsFenced(cluster, result.from());
         return result;
@@ -170,7 +171,7 @@ class FailoverIT {
         assertThat(switchView.safety().targetPosition()).isNotEmpty();
         assertThat(switchView.phasesMillis())
                 .containsKeys("start_committed", "sealed", "candidate_committed", "promoted", "dns");
-        cluster.awaitAudited(
+        cluster.masters().awaitAudited(
                 "m1", TIMEOUT, "switch-started", "candidate-selected", "switch-completed", "dns-published");
     }
 

@@ -14,6 +14,7 @@ import org.haarbiter.testkit.cluster.FaultScenarios;
 import org.haarbiter.testkit.cluster.SiteClients;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -35,7 +36,7 @@ class FaultsIT {
     void groupRecoversFromFaultsWithoutInvariantViolations(TestClusterSpec.Engine engine, String scenarios)
             throws IOException, SQLException {
         RootPrivileges.assumeNetworkNamespaces();
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-faults-");
+        Path workDir = WorkDirectories.create("ha-arbiter-faults-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(FaultsBench.clusterSpec(engine, workDir, "fast"))) {
             cluster.recover(TIMEOUT);
@@ -50,6 +51,6 @@ class FaultsIT {
                 firstId += SiteClients.IDS_PER_RUN;
             }
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 }

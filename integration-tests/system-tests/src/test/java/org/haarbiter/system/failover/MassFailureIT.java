@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.bench.MassFailureBench;
 import org.haarbiter.testkit.cluster.SiteLossScenario;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -27,13 +27,13 @@ class MassFailureIT {
     @Test
     void everyGroupIsWritableAgainAfterSiteLoss() throws Exception {
         int groups = 6;
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-site-");
+        Path workDir = WorkDirectories.create("ha-arbiter-site-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         // Two at once. That the others wait for their turn can be over before anybody looks: MassFailureTest shows it.
         SiteLossScenario.Outcome outcome = SiteLossScenario.run(
                 groups, workDir, "normal", "mass-failure: {max-concurrent-failovers-per-site: 2}\n");
         assertThat(outcome.writeMillis()).hasSize(groups);
         assertThat(outcome.dnsMillis()).isPositive();
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 }

@@ -92,20 +92,20 @@ class MastersIT {
     @Test
     @Order(1)
     void killedLeaderIsReplacedWithoutSwitchAndCatchesUp() throws IOException, SQLException {
-        killAndRestart(List.of(cluster.awaitLeader(TIMEOUT)));
+        killAndRestart(List.of(cluster.masters().awaitLeader(TIMEOUT)));
     }
 
     @Test
     @Order(2)
     void killedMinorityIncludingLeaderRejoins() throws IOException, SQLException {
-        String leader = cluster.awaitLeader(TIMEOUT);
+        String leader = cluster.masters().awaitLeader(TIMEOUT);
         killAndRestart(List.of(leader, follower(leader)));
     }
 
     /** At once; under writes, which mustn't notice. */
     private void killAndRestart(List<String> masters) throws IOException, SQLException {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
-        String leader = cluster.awaitLeader(TIMEOUT);
+        String leader = cluster.masters().awaitLeader(TIMEOUT);
         WriteWorkload load = startLoad();
         try (load) {
             load.awaitAcknowledged(RATE, TIMEOUT);
@@ -139,7 +139,7 @@ class MastersIT {
     }
 
     private static String follower(String leader) {
-        return cluster.masterNames().stream()
+        return cluster.masters().names().stream()
                 .filter(m -> !m.equals(leader))
                 .findFirst()
                 .orElseThrow();
@@ -148,7 +148,7 @@ class MastersIT {
     @Test
     @Order(3)
     void frozenFollowerCausesNoSwitchAfterThaw() throws IOException {
-        String follower = follower(cluster.awaitLeader(TIMEOUT));
+        String follower = follower(cluster.masters().awaitLeader(TIMEOUT));
         cluster.master(follower).freeze();
         // Longer than several election timeouts, so that it wakes with all its timers past.
         awaitStatus("is 3 s older", TIMEOUT, afterMillis(3_000));
@@ -162,7 +162,7 @@ class MastersIT {
     @Tag("gate")
     void failsOverWhenLeaderAndPrimaryDieTogether() throws IOException, SQLException {
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
-        String leader = cluster.awaitLeader(TIMEOUT);
+        String leader = cluster.masters().awaitLeader(TIMEOUT);
         WriteWorkload load = startLoad();
         SqlServer newPrimary;
         try (load) {
@@ -173,7 +173,7 @@ class MastersIT {
             WriteHistory.Outage outage = load.awaitOutageEnd(faultedAt, oldPrimary.address(), TIMEOUT);
             System.out.printf("both killed: outage %.0f ms%n", outage.durationMillis());
             load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
-            newPrimary = cluster.sqlGroup().serverAt(outage.newServer());
+            newPrimary = cluster.servers().sqlGroup().serverAt(outage.newServer());
         }
         cluster.api().awaitPublished(TestCluster.GROUP, TIMEOUT);
         assertThat(load.findLostWrites(newPrimary))
@@ -202,10 +202,10 @@ class MastersIT {
         try (load) {
             load.awaitAcknowledged(RATE, TIMEOUT);
             long killedAt = System.nanoTime();
-            for (String master : cluster.masterNames()) {
+            for (String master : cluster.masters().names()) {
                 cluster.master(master).kill9();
             }
-            for (String master : cluster.masterNames()) {
+            for (String master : cluster.masters().names()) {
                 cluster.master(master).awaitExit(TIMEOUT);
             }
             verifyWritesOutlastLease(load, killedAt);
@@ -216,11 +216,11 @@ class MastersIT {
             awaitTrue("it opens again when all its peers permit it", () -> readOnlyIs("0", primary));
             load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
 
-            for (String master : cluster.masterNames()) {
+            for (String master : cluster.masters().names()) {
                 cluster.master(master).start();
             }
             cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
-            for (String master : cluster.masterNames()) {
+            for (String master : cluster.masters().names()) {
                 awaitCaughtUp(master);
             }
             load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
@@ -287,7 +287,7 @@ class MastersIT {
 
     private void assertOtherMastersContinue() throws IOException, InterruptedException {
         pauseAndResume("four masters still decide");
-        assertThat(cluster.awaitLeader(TIMEOUT)).isNotEqualTo("m2");
+        assertThat(cluster.masters().awaitLeader(TIMEOUT)).isNotEqualTo("m2");
         assertNoSwitch();
     }
 
@@ -310,11 +310,11 @@ class MastersIT {
         long from = firstId;
         firstId += 1_000_000;
         return WriteWorkload.start(
-                cluster.dnsTarget(),
+                cluster.dns().writeTarget(),
                 WriteWorkload.Config.of(8, RATE)
-                        .withWarmServers(cluster.addresses())
+                        .withWarmServers(cluster.servers().addresses())
                         .withFirstId(from)
-                        .withHost(cluster.clientHost()));
+                        .withHost(cluster.topology().clientHost()));
     }
 
     private static GroupView group() {
@@ -377,7 +377,7 @@ class MastersIT {
         StatusView leaderStatus =
                 awaitStatus("names a leader", TIMEOUT, s -> !s.leader().isEmpty());
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        StatusView localStatus = cluster.api().localStatus(cluster.adminAddress(master));
+        StatusView localStatus = cluster.api().localStatus(cluster.masters().adminAddress(master));
         while (localStatus == null
                 || localStatus.appliedIndex() < leaderStatus.appliedIndex()
                 || !epochs(localStatus).equals(epochs(leaderStatus))) {
@@ -386,7 +386,7 @@ class MastersIT {
                         master + " hasn't caught up; the leader had " + leaderStatus + ", it has " + localStatus);
             }
             LockSupport.parkNanos(5_000_000);
-            localStatus = cluster.api().localStatus(cluster.adminAddress(master));
+            localStatus = cluster.api().localStatus(cluster.masters().adminAddress(master));
         }
     }
 

@@ -11,6 +11,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -22,7 +23,7 @@ class RepeatedFailoverIT {
 
     @Test
     void cooldownBlocksNextFailoverUntilAcknowledged() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-repeated-");
+        Path workDir = WorkDirectories.create("ha-arbiter-repeated-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MARIADB,
@@ -49,7 +50,7 @@ class RepeatedFailoverIT {
             assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP).out())
                     .contains("FAILOVER_COOLDOWN");
 
-            SqlServer secondPrimary = cluster.sqlGroup().servers().stream()
+            SqlServer secondPrimary = cluster.servers().sqlGroup().servers().stream()
                     .filter(server -> server.name().equals(afterFailover.primary()))
                     .findFirst()
                     .orElseThrow();
@@ -70,7 +71,7 @@ class RepeatedFailoverIT {
             assertThat(awaitOtherPrimary(cluster, secondPrimary.name()).primary())
                     .isNotEqualTo(firstPrimary.name());
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static GroupView awaitOtherPrimary(TestCluster cluster, String oldPrimary) {

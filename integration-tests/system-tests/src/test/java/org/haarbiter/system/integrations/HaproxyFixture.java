@@ -55,11 +55,11 @@ final class HaproxyFixture implements AutoCloseable {
                 .replace("10.0.1.5:3307", readFrontend.toString())
                 .replace("max-lag=5s", "max-lag=1s");
         for (int i = 1; i <= MEMBERS; i++) {
-            SqlServer server = cluster.sqlGroup().servers().get(i - 1);
+            SqlServer server = cluster.servers().sqlGroup().servers().get(i - 1);
             text = text.replace(
                     "server orders-" + i + " 10.0.1.2" + i + ":3306 check port 9201",
                     "server " + server.name() + " " + server.address() + " check port "
-                            + cluster.healthAddress(server).port());
+                            + cluster.agents().healthAddress(server).port());
         }
         assertThat(text).doesNotContain("10.0.1.");
         return text;

@@ -26,10 +26,12 @@ import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SentinelProcess;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -80,7 +82,7 @@ class ImportSentinelIT {
 
     /** Runs hactl as a user who has no masters yet. */
     private static CommandOutput hactlWithoutMasters(String... arguments) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(List.of(TestCluster.launcher("hactl")));
+        List<String> command = new ArrayList<>(List.of(Checkout.launcher("hactl")));
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().remove("HA_MASTERS");
@@ -94,7 +96,7 @@ class ImportSentinelIT {
 
     @Test
     void migratesGroupFromSentinel() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-import-");
+        Path workDir = WorkDirectories.create("ha-arbiter-import-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         Map<String, ChildProcess> agents = new TreeMap<>();
         List<SentinelProcess> sentinels = new ArrayList<>();
@@ -142,7 +144,7 @@ class ImportSentinelIT {
                 }
             }
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** Reads only: what each Sentinel must be told later. */
@@ -206,7 +208,7 @@ class ImportSentinelIT {
         return new ChildProcess(
                 "agent-" + server.name(),
                 Host.local(),
-                List.of(TestCluster.launcher("ha-agent"), "--config", file.toString()),
+                List.of(Checkout.launcher("ha-agent"), "--config", file.toString()),
                 workDir.resolve("agent-" + server.name() + ".log"));
     }
 
@@ -262,7 +264,7 @@ class ImportSentinelIT {
                 .findFirst()
                 .orElseThrow();
         try (SentinelClient client =
-                ((SentinelClient.Factory) SentinelClient::jedis).openWithRetries(cluster.sentinels(), CACHE)) {
+                ((SentinelClient.Factory) SentinelClient::jedis).openWithRetries(cluster.masters().sentinelAddresses(), CACHE)) {
             client.write("before");
             primary.kill9();
             long killedAt = System.nanoTime();
@@ -300,7 +302,7 @@ class ImportSentinelIT {
 
     @Test
     void reportsProblemsOfRealSentinel() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-import-");
+        Path workDir = WorkDirectories.create("ha-arbiter-import-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (ReplicatedGroup<RedisServer> cache = startServers(workDir, 2);
                 SentinelProcess noAuthSentinel = startSentinel(workDir, 1, List.of());
@@ -355,7 +357,7 @@ class ImportSentinelIT {
                             .map(output -> output.err().lines().count()))
                     .containsOnly(1L);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static void awaitDown(SentinelProcess sentinel) throws InterruptedException {

@@ -77,7 +77,7 @@ class IntegrationsIT {
     @Order(2)
     void haproxySendsReadsToReplicasThatDoNotLag() throws Exception {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
-        List<String> replicas = cluster.sqlGroup().servers().stream()
+        List<String> replicas = cluster.servers().sqlGroup().servers().stream()
                 .<String>map(SqlServer::name)
                 .filter(name -> !name.equals(primary.name()))
                 .toList();
@@ -103,7 +103,7 @@ class IntegrationsIT {
     @Test
     @Order(3)
     void prometheusScrapesEveryProcessAndEvaluatesEveryRule() {
-        int processes = cluster.masterNames().size() + MEMBERS;
+        int processes = cluster.masters().names().size() + MEMBERS;
         prometheus.awaitValue("sum(up)", up -> up == processes);
         prometheus.awaitValue("max(ha_group_writable)", writable -> writable == 1);
         prometheus.awaitValue("max(ha_group_candidates)", candidates -> candidates == MEMBERS - 1);
@@ -139,7 +139,7 @@ class IntegrationsIT {
                 .as("writes through HAProxy that were lost")
                 .isEmpty();
         assertThat(polls.get()).as("polls of HAProxy's write backend").isGreaterThan(20);
-        awaitOnAllServers(cluster, cluster.writeName(), "A", primary.address().host());
+        awaitOnAllServers(cluster, cluster.dns().writeName(), "A", primary.address().host());
         prometheus.awaitAlert("/chat", "ArbiterGroupSwitched");
     }
 
@@ -165,14 +165,14 @@ class IntegrationsIT {
     @Order(1)
     void readersAreSentToNearestSite() {
         await("readers of the south's replica, or all where there is none there", () -> {
-            List<String> defaultAnswer = sorted(DnsQuery.query(cluster.dns().address(), cluster.readName(), "A"));
-            List<String> south = cluster.databases().servers().stream()
-                    .filter(server -> cluster.siteOf(server).equals("south"))
+            List<String> defaultAnswer = sorted(DnsQuery.query(cluster.dns().server().address(), cluster.dns().readName(), "A"));
+            List<String> south = cluster.servers().group().servers().stream()
+                    .filter(server -> cluster.servers().siteOf(server).equals("south"))
                     .map(server -> server.address().host())
                     .filter(defaultAnswer::contains)
                     .toList();
             List<String> localAnswer =
-                    sorted(DnsQuery.query(cluster.masterDnsAddresses().get(0), cluster.readName(), "A"));
+                    sorted(DnsQuery.query(cluster.dns().embeddedServers().get(0), cluster.dns().readName(), "A"));
             return defaultAnswer.size() == MEMBERS - 1 && localAnswer.equals(south.isEmpty() ? defaultAnswer : south);
         });
         awaitNoDifference(cluster);
@@ -304,8 +304,8 @@ class IntegrationsIT {
     @Order(7)
     void lastMasterServesDnsAndAlertFiresWithoutQuorum() throws Exception {
         String primary = cluster.awaitPrimary(TIMEOUT).address().host();
-        String leader = cluster.awaitLeader(TIMEOUT);
-        List<String> names = List.copyOf(cluster.masterNames());
+        String leader = cluster.masters().awaitLeader(TIMEOUT);
+        List<String> names = List.copyOf(cluster.masters().names());
         List<String> victims = names.stream()
                 .filter(name -> !name.equals(names.get((names.indexOf(leader) + 1) % names.size())))
                 .toList();
@@ -317,9 +317,9 @@ class IntegrationsIT {
             cluster.master(name).kill9();
             cluster.master(name).awaitExit(TIMEOUT);
         }
-        HostPort survivorDns = cluster.masterDnsAddresses().get(names.indexOf(survivor));
+        HostPort survivorDns = cluster.dns().embeddedServers().get(names.indexOf(survivor));
         awaitStaleState(survivorDns);
-        assertThat(DnsQuery.query(survivorDns, cluster.writeName(), "A")).containsExactly(primary);
+        assertThat(DnsQuery.query(survivorDns, cluster.dns().writeName(), "A")).containsExactly(primary);
         prometheus.awaitAlert("/sms", "ArbiterNoLeader");
 
         // It comes back alone: what it has on its disk may be old, and nobody can tell it.
@@ -327,13 +327,13 @@ class IntegrationsIT {
         restarted.kill9();
         restarted.awaitExit(TIMEOUT);
         restarted.start();
-        awaitServfail(survivorDns, cluster.writeName());
+        awaitServfail(survivorDns, cluster.dns().writeName());
         for (String name : victims) {
             cluster.master(name).start();
         }
         awaitOnAllServers(
                 cluster,
-                cluster.writeName(),
+                cluster.dns().writeName(),
                 "A",
                 cluster.awaitPrimary(TIMEOUT).address().host());
     }
@@ -359,8 +359,8 @@ class IntegrationsIT {
     }
 
     private static void awaitOnAllServers(TestCluster cluster, String name, String type, String... values) {
-        List<HostPort> servers = new ArrayList<>(cluster.masterDnsAddresses());
-        servers.add(cluster.dns().address());
+        List<HostPort> servers = new ArrayList<>(cluster.dns().embeddedServers());
+        servers.add(cluster.dns().server().address());
         for (HostPort server : servers) {
             await(
                     server + " says " + List.of(values) + " of " + name,

@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.TestAccount;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.Checkout;
 
 /** An application of another ecosystem: a script of {@code src/test/clients} that sets the keys that it is given by line. */
 final class ScriptedSentinelClient implements SentinelClient {
@@ -43,7 +43,7 @@ final class ScriptedSentinelClient implements SentinelClient {
             throws IOException {
         List<String> command = new ArrayList<>(List.of(
                 interpreter.toString(),
-                TestCluster.checkoutRoot()
+                Checkout.root()
                         .resolve("integration-tests/system-tests/src/test/clients")
                         .resolve(script)
                         .toString(),

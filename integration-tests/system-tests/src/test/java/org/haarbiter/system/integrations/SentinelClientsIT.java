@@ -21,6 +21,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.DefaultJedisClientConfig;
@@ -196,7 +197,7 @@ class SentinelClientsIT {
 
     @Test
     void clientsFollowFailoverAndSwitchover() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-sentinel-");
+        Path workDir = WorkDirectories.create("ha-arbiter-sentinel-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         Map<String, SentinelClient.Factory> factories = new LinkedHashMap<>();
         factories.put("jedis", SentinelClient::jedis);
@@ -209,7 +210,7 @@ class SentinelClientsIT {
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             cluster.recover(TIMEOUT);
-            try (SwitchSubscribers subscribers = new SwitchSubscribers(cluster.sentinels())) {
+            try (SwitchSubscribers subscribers = new SwitchSubscribers(cluster.masters().sentinelAddresses())) {
                 subscribers.awaitSubscribed();
                 for (Map.Entry<String, SentinelClient.Factory> entry : factories.entrySet()) {
                     // Each of these libraries is slow to start, and some want every server to be there.
@@ -218,7 +219,7 @@ class SentinelClientsIT {
                             entry.getKey(),
                             new Application(
                                     entry.getKey(),
-                                    entry.getValue().openWithRetries(cluster.sentinels(), TestCluster.GROUP)));
+                                    entry.getValue().openWithRetries(cluster.masters().sentinelAddresses(), TestCluster.GROUP)));
                 }
                 awaitAll(applications, System.nanoTime());
                 applications.values().forEach(Application::takeMaxGapMillis);
@@ -256,7 +257,7 @@ class SentinelClientsIT {
                 }
             }
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static void awaitAll(Map<String, Application> applications, long nanos) throws InterruptedException {

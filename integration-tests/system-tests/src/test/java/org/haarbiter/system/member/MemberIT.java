@@ -13,8 +13,8 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.MemberFleet;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -31,7 +31,7 @@ class MemberIT {
 
     @Test
     void responsesStayConsistentWhilePrimariesAreKilled() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-member-");
+        Path workDir = WorkDirectories.create("ha-arbiter-member-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (MemberFleet fleet = new MemberFleet(
                 workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.ONE_CLUSTER, part -> {})) {
@@ -66,7 +66,7 @@ class MemberIT {
             verifyIdempotencyKeyIsSingleUse(fleet);
             verifyCorruptionIsDetected(fleet, ledger);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static void verifyIdempotencyKeyIsSingleUse(MemberFleet fleet) throws Exception {

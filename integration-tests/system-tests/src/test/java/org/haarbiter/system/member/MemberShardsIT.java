@@ -49,7 +49,7 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SqlServer;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -357,7 +357,7 @@ class MemberShardsIT {
         ChildProcess service = register(new ChildProcess(
                 "member-" + port,
                 Host.local(),
-                List.of(TestCluster.launcher("member"), "--config", file.toString(), "--stream", "local", "serve"),
+                List.of(Checkout.launcher("member"), "--config", file.toString(), "--stream", "local", "serve"),
                 workDir.resolve(port + ".log")));
         service.start();
         return service;

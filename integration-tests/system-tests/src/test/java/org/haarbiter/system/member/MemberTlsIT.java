@@ -18,8 +18,8 @@ import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -57,7 +57,7 @@ class MemberTlsIT {
                         "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
             }
             CommandOutput result = CommandOutput.run(new ProcessBuilder(
-                    TestCluster.launcher("member"), "--config", settings(1).toString(), "schema"));
+                    Checkout.launcher("member"), "--config", settings(1).toString(), "schema"));
             assertThat(result.exitCode()).as(result.combined()).isZero();
             // In this process, since a command would try for half a minute.
             MemberSettings impostorSettings = MemberSettings.read(settings(2));

@@ -15,6 +15,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -30,7 +31,7 @@ class AddressChangeIT {
 
     @Test
     void replicasDnsAndSentinelClientsUseTheConfirmedAddresses() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-address-");
+        Path workDir = WorkDirectories.create("ha-arbiter-address-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(new TestClusterSpec(
                 TestClusterSpec.Engine.REDIS,
@@ -50,7 +51,7 @@ class AddressChangeIT {
             assertThat(rejected.err()).contains("its new address " + newReplica + " is not confirmed");
             hactl(cluster, "pause", GROUP, REASON);
             HostPort newPrimary = move(cluster, primary, "127.0.9.1");
-            assertThat(cluster.dns().lookUp(cluster.writeName()))
+            assertThat(cluster.dns().server().lookUp(cluster.dns().writeName()))
                     .hasValue(primary.address().host());
 
             try (Jedis server = connect(newPrimary)) {
@@ -73,17 +74,17 @@ class AddressChangeIT {
                 assertThat(server.waitReplicas(1, 5_000)).isEqualTo(1);
                 assertThat(fullResyncs(server)).isEqualTo(fullResyncs);
             }
-            assertThat(cluster.dns().lookUp(cluster.writeName())).hasValue(newPrimary.host());
-            assertThat(cluster.dns().lookUp(cluster.readName())).hasValue(newReplica.host());
-            HostPort port = cluster.sentinels().get(0);
+            assertThat(cluster.dns().server().lookUp(cluster.dns().writeName())).hasValue(newPrimary.host());
+            assertThat(cluster.dns().server().lookUp(cluster.dns().readName())).hasValue(newReplica.host());
+            HostPort port = cluster.masters().sentinelAddresses().get(0);
             try (Jedis sentinel = new Jedis(port.host(), port.port())) {
                 assertThat(sentinel.sentinelGetMasterAddrByName(GROUP))
                         .containsExactly(newPrimary.host(), Integer.toString(newPrimary.port()));
             }
             hactl(cluster, "switchover", GROUP, "--to", replica.name(), REASON);
-            assertThat(cluster.dns().lookUp(cluster.writeName())).hasValue(newReplica.host());
+            assertThat(cluster.dns().server().lookUp(cluster.dns().writeName())).hasValue(newReplica.host());
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** Moves a running server and all ports of its agent to another host, and waits until the masters report it. */
@@ -91,10 +92,10 @@ class AddressChangeIT {
         try (Jedis root = connect(server.address())) {
             root.configSet("bind", host);
         }
-        Path settings = cluster.agentSettings(server.name());
+        Path settings = cluster.agents().configFile(server.name());
         Files.writeString(
                 settings, Files.readString(settings).replace(server.address().host() + ":", host + ":"));
-        cluster.restartAgent(server.name(), List.of());
+        cluster.agents().restart(server.name(), List.of());
         cluster.api()
                 .await(
                         GROUP,

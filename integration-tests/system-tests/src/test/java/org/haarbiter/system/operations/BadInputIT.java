@@ -21,10 +21,12 @@ import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -76,7 +78,7 @@ class BadInputIT {
 
     @Test
     void environmentFailuresAreReportedAndDnsDoesNotDelayFailover() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-bad-");
+        Path workDir = WorkDirectories.create("ha-arbiter-bad-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
@@ -86,16 +88,16 @@ class BadInputIT {
             verifyConnectionLimitIsReported(cluster);
             verifyUnreachableMasterIsReported(cluster);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     @Test
     void unadoptableGroupAndRejectedDnsUpdatesAreReported() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-bad-");
+        Path workDir = WorkDirectories.create("ha-arbiter-bad-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false))) {
-            for (SqlServer server : cluster.sqlGroup().servers()) {
+            for (SqlServer server : cluster.servers().sqlGroup().servers()) {
                 cluster.agent(server.name()).close();
             }
             Path keyFile = workDir.resolve("zone-key.yaml");
@@ -104,11 +106,11 @@ class BadInputIT {
                 cluster.master("m" + i).close();
                 cluster.master("m" + i).start();
             }
-            SqlServer first = cluster.sqlGroup().primary();
-            SqlServer other = cluster.sqlGroup().servers().get(3);
+            SqlServer first = cluster.servers().sqlGroup().primary();
+            SqlServer other = cluster.servers().sqlGroup().servers().get(3);
             first.enableWritesManually();
             other.executeAsRoot("STOP SLAVE", "RESET SLAVE ALL", "SET GLOBAL read_only = 0");
-            for (SqlServer server : cluster.sqlGroup().servers()) {
+            for (SqlServer server : cluster.servers().sqlGroup().servers()) {
                 cluster.agent(server.name()).start();
             }
             String output = awaitOutput(cluster, "2 members have no replication source", "status");
@@ -134,17 +136,17 @@ class BadInputIT {
                                             && m.writes().writable()
                                             && m.writes().writableEpoch() == g.epoch()));
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static void verifyHungDnsDoesNotDelayPromotion(TestCluster cluster) throws Exception {
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
         WriteWorkload load = WriteWorkload.start(
-                cluster.anyMemberTarget(), WriteWorkload.Config.of(4, 100).withWarmServers(cluster.addresses()));
+                cluster.servers().anyMemberTarget(), WriteWorkload.Config.of(4, 100).withWarmServers(cluster.servers().addresses()));
         WriteHistory.Outage outage;
         try (load) {
             load.awaitAcknowledged(100, TIMEOUT);
-            cluster.dns().freeze();
+            cluster.dns().server().freeze();
             long faultedAt = System.nanoTime();
             oldPrimary.kill9();
             outage = load.awaitOutageEnd(faultedAt, oldPrimary.address(), TIMEOUT);
@@ -152,15 +154,15 @@ class BadInputIT {
         }
         System.out.println("with a silent DNS server the first write at the new primary came after "
                 + outage.firstNewMillis() + " ms");
-        SqlServer newPrimary = cluster.sqlGroup().serverAt(outage.newServer());
+        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(outage.newServer());
         assertThat(awaitOutput(cluster, "DNS_PENDING", "status")).contains(newPrimary.name());
         assertThat(awaitOutput(cluster, "pending", "group", "show", TestCluster.GROUP))
                 .contains(newPrimary.name());
         assertThat(awaitOutput(cluster, newPrimary.name(), "log")).contains("pending");
         awaitMetric(cluster, "ha_dns_pending{group=\"" + TestCluster.GROUP + "\",} 1.0");
-        cluster.dns().thaw();
+        cluster.dns().server().thaw();
         cluster.api().awaitPublished(TestCluster.GROUP, TIMEOUT);
-        assertThat(cluster.dns().lookUp(cluster.writeName()))
+        assertThat(cluster.dns().server().lookUp(cluster.dns().writeName()))
                 .contains(newPrimary.address().host());
         awaitMetric(cluster, "ha_dns_pending{group=\"" + TestCluster.GROUP + "\",} 0.0");
         cluster.recover(TIMEOUT);
@@ -246,7 +248,7 @@ class BadInputIT {
 
     private static SqlServer replica(TestCluster cluster) throws IOException {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
-        return cluster.sqlGroup().servers().stream()
+        return cluster.servers().sqlGroup().servers().stream()
                 .filter(s -> s != primary)
                 .findFirst()
                 .orElseThrow();
@@ -283,7 +285,7 @@ class BadInputIT {
     }
 
     private static CommandOutput runDaemon(String daemon, Path settings) throws IOException, InterruptedException {
-        return CommandOutput.run(new ProcessBuilder(TestCluster.launcher(daemon), "--config", settings.toString()));
+        return CommandOutput.run(new ProcessBuilder(Checkout.launcher(daemon), "--config", settings.toString()));
     }
 
     private static void awaitMetric(TestCluster cluster, String line) throws Exception {

@@ -32,7 +32,7 @@ import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.admin.AccessRole;
 import org.haarbiter.testkit.cluster.LoopbackMasters;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
@@ -59,7 +59,7 @@ class ConsoleCommandsIT {
 
     @Test
     void eachRoleCanRunOnlyItsCommands() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-console-acts-");
+        Path workDir = WorkDirectories.create("ha-arbiter-console-acts-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         TestCa ca = new TestCa(workDir, "ours");
         try (browser;
@@ -89,7 +89,7 @@ class ConsoleCommandsIT {
         } finally {
             agents.values().forEach(AgentNode::close);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private void startMasters(LoopbackMasters masters, TestCa ca, Path workDir) throws Exception {

@@ -19,6 +19,7 @@ import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.LoopbackMasters;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
@@ -32,7 +33,7 @@ class ConsoleIT {
 
     @Test
     void pageStaysLiveThroughFailoverAndMasterFailures() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-console-");
+        Path workDir = WorkDirectories.create("ha-arbiter-console-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.REDIS, workDir, false)
                 .withMembers(MEMBERS)
@@ -40,7 +41,7 @@ class ConsoleIT {
             cluster.recover(TIMEOUT);
             String leader = "m1";
             List<String> followers = List.of("m2", "m3");
-            HostPort consoleAddress = cluster.adminAddress(followers.get(0));
+            HostPort consoleAddress = cluster.masters().adminAddress(followers.get(0));
             try (Browser browser = new Browser("MAP " + FOREIGN_HOST + " " + consoleAddress.host())) {
                 verifyDnsRebindingIsRejected(browser, consoleAddress);
                 browser.open("http://" + consoleAddress + "/console/");
@@ -52,7 +53,7 @@ class ConsoleIT {
                         .as("bytes of the whole program")
                         .isBetween(1L, 60_000L);
                 // Now: a browser that starts can take so much of the machine that another master leads.
-                cluster.transferLeadership(leader, TIMEOUT);
+                cluster.masters().transferLeadership(leader, TIMEOUT);
                 browser.await(".masters .leader", leader);
                 browser.press("g", "f");
                 browser.await("h1", "The group takes writes");
@@ -84,7 +85,7 @@ class ConsoleIT {
                 Browser.VIEWS.forEach(browser::openView);
                 assertThat(browser.consoleErrors()).as("the browser's console").isEmpty();
 
-                cluster.transferLeadership(leader, TIMEOUT);
+                cluster.masters().transferLeadership(leader, TIMEOUT);
                 cluster.master(leader).kill9();
                 browser.await(".masters .unreachable", leader);
                 browser.await(".masters .leader", "\u2605 m");
@@ -99,7 +100,7 @@ class ConsoleIT {
                 browser.assertUsable("an old page");
             }
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** Begins and ends on the group's page. */
@@ -145,7 +146,7 @@ class ConsoleIT {
         assumeTrue(
                 NetworkInterface.getByInetAddress(InetAddress.getAllByName("::1")[0]) != null,
                 "needs IPv6 on loopback");
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-console-");
+        Path workDir = WorkDirectories.create("ha-arbiter-console-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         try (LoopbackMasters masters = new LoopbackMasters(workDir, 3);
                 Browser browser = new Browser()) {
@@ -165,7 +166,7 @@ class ConsoleIT {
             browser.await(".age", "live");
             assertThat(browser.run("return window.stays")).as("the same page").isEqualTo(true);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** DNS rebinding: a page of a foreign name is open, and that name now leads to a master without {@code access}. */

@@ -14,7 +14,7 @@ import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.FakeFleet;
 import org.haarbiter.testkit.cluster.LoopbackMasters;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -53,7 +53,7 @@ class ConsoleScreenshots {
     }
 
     private static void capture(Browser browser, int groups) throws IOException {
-        Path workDir = TestCluster.tempWorkDirectory("ha-arbiter-pictures-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-pictures-");
         String settings = groups > 100 ? SLOW_HEARTBEATS : "timing: {profile: normal}\n";
         Timing timing = SettingsReader.file(Files.writeString(workDir.resolve("timing.yaml"), settings))
                 .read(root -> Timing.read(root.section("timing")));

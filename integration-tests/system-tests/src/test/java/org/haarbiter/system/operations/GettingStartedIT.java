@@ -39,9 +39,10 @@ import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.SecretLeakScanner;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -69,11 +70,11 @@ class GettingStartedIT {
             "mysqlx=OFF\nsecure_file_priv=NULL\ninnodb_buffer_pool_size=32M\ninnodb_redo_log_capacity=64M\n";
 
     private static String tutorial(String engine) throws IOException {
-        return Files.readString(TestCluster.checkoutRoot().resolve("docs/tutorials/first-" + engine + "-group.md"));
+        return Files.readString(Checkout.root().resolve("docs/tutorials/first-" + engine + "-group.md"));
     }
 
     private static String conf(String name) throws IOException {
-        return Files.readString(TestCluster.checkoutRoot().resolve("conf").resolve(name));
+        return Files.readString(Checkout.root().resolve("conf").resolve(name));
     }
 
     @Test
@@ -143,9 +144,9 @@ class GettingStartedIT {
     /** Two clusters of a node each; between them the stream, and `member consume` as its consumer. */
     @Test
     void elasticsearchTutorialWorks() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-start-");
+        Path workDir = WorkDirectories.create("ha-arbiter-start-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
-        String page = Files.readString(TestCluster.checkoutRoot().resolve("docs/how-to/elasticsearch.md"));
+        String page = Files.readString(Checkout.root().resolve("docs/how-to/elasticsearch.md"));
         List<AutoCloseable> running = new ArrayList<>();
         try {
             List<String> lines = Pattern.compile("(?m)^ {7}((?:cluster|action)\\.[a-z_.]+: \\w+)$")
@@ -214,7 +215,7 @@ class GettingStartedIT {
             }
         }
         SecretLeakScanner.assertNoLeaks(workDir);
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static ElasticsearchCluster cluster(Path workDir, String name, int number, List<String> lines) {
@@ -236,7 +237,7 @@ class GettingStartedIT {
     /** The settings of docs/explanation/member-service.md, without a password. */
     private static ChildProcess startConsumer(Path workDir, RocketMq brokers, List<ElasticsearchCluster> clusters)
             throws IOException {
-        String page = Files.readString(TestCluster.checkoutRoot().resolve("docs/explanation/member-service.md"));
+        String page = Files.readString(Checkout.root().resolve("docs/explanation/member-service.md"));
         int start = page.indexOf("    stream: {name-servers: ");
         String settings = page.substring(start, page.indexOf("\n\n", start))
                 .replaceAll("(?m)^ {4}", "")
@@ -248,7 +249,7 @@ class GettingStartedIT {
         ChildProcess process = new ChildProcess(
                 "consumer",
                 Host.local(),
-                List.of(TestCluster.launcher("member"), "--config", file.toString(), "consume"),
+                List.of(Checkout.launcher("member"), "--config", file.toString(), "consume"),
                 workDir.resolve("consumer.log"));
         process.start();
         return process;
@@ -406,7 +407,7 @@ class GettingStartedIT {
     private static void runTutorial(
             String engine, String agentSettings, Map<String, String> overrides, ServerFactory factory)
             throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-start-");
+        Path workDir = WorkDirectories.create("ha-arbiter-start-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         List<AutoCloseable> running = new ArrayList<>();
         try {
@@ -463,7 +464,7 @@ class GettingStartedIT {
             }
         }
         SecretLeakScanner.assertNoLeaks(workDir);
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** By the command of the page: new Redis servers all follow nobody. */
@@ -474,7 +475,7 @@ class GettingStartedIT {
 
     /** Until the masters can do it. */
     private static void hactl(String... arguments) throws Exception {
-        List<String> command = new ArrayList<>(List.of(TestCluster.launcher("hactl")));
+        List<String> command = new ArrayList<>(List.of(Checkout.launcher("hactl")));
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("HA_MASTERS", ADMIN.toString());
@@ -539,7 +540,7 @@ class GettingStartedIT {
         ChildProcess process = new ChildProcess(
                 directory.getFileName().toString(),
                 Host.local(),
-                List.of(TestCluster.launcher(program), "--config", file.toString()),
+                List.of(Checkout.launcher(program), "--config", file.toString()),
                 directory.resolve("log"));
         process.start();
         return process;

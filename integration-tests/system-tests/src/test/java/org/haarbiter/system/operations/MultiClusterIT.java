@@ -20,9 +20,11 @@ import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -42,7 +44,7 @@ class MultiClusterIT {
         "group", "move", TestCluster.GROUP, "--to", "east", "--reason", "the west is full", "--timeout", "60"
     };
 
-    private final Path workDir = TestCluster.newWorkDirectory("ha-arbiter-clusters-");
+    private final Path workDir = WorkDirectories.create("ha-arbiter-clusters-");
     private final ArbiterApi east = new ArbiterApi(List.of(EAST_ADMIN), Host.local());
 
     MultiClusterIT() throws IOException {}
@@ -85,8 +87,8 @@ class MultiClusterIT {
             verifyOtherConsoleShowsGroup();
 
             try (WriteWorkload load = WriteWorkload.start(
-                    cluster.dnsTarget(),
-                    WriteWorkload.Config.of(2, WRITES).withLongTimeouts().withWarmServers(cluster.addresses()))) {
+                    cluster.dns().writeTarget(),
+                    WriteWorkload.Config.of(2, WRITES).withLongTimeouts().withWarmServers(cluster.servers().addresses()))) {
                 // An agent that opened its server less than a lease ago would fence it before its reload.
                 load.awaitAcknowledged(LEASE_SECONDS * WRITES, TIMEOUT);
                 Map<String, Long> failures = Map.copyOf(load.failures());
@@ -96,7 +98,7 @@ class MultiClusterIT {
                                 .out())
                         .contains("is cancelled: it remains managed by cluster west");
                 hactl(6, MOVE);
-                setMasters(cluster, cluster.agentListenerAddresses().get(0) + "\", \"" + EAST_AGENTS);
+                setMasters(cluster, cluster.masters().agentListenerAddresses().get(0) + "\", \"" + EAST_AGENTS);
                 east.await(
                         TestCluster.GROUP,
                         "is heard whole",
@@ -152,7 +154,7 @@ class MultiClusterIT {
             }
             assertThat(eastMaster.isAlive()).isTrue();
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** The run ends after the release. The primary outlasts a lease without masters, and the next run finishes. */
@@ -203,15 +205,15 @@ class MultiClusterIT {
                 Files.readString(workDir.resolve("m1").resolve("ha-master.yaml"))
                                 .replace("cluster-id: arena", "cluster-id: east")
                                 .replaceAll("(:17[1237])01", "$151")
-                        + "console: {clusters: {west: {masters: [\"" + cluster.adminAddress("m1") + "\"]}}}\n");
+                        + "console: {clusters: {west: {masters: [\"" + cluster.masters().adminAddress("m1") + "\"]}}}\n");
         Files.writeString(
                 Files.createDirectories(workDir.resolve(".config/ha-arbiter")).resolve("hactl.yaml"),
-                "clusters:\n  west: {masters: [\"" + cluster.adminAddress("m1") + "\"]}\n  east: {masters: [\""
+                "clusters:\n  west: {masters: [\"" + cluster.masters().adminAddress("m1") + "\"]}\n  east: {masters: [\""
                         + EAST_ADMIN + "\"]}\n");
         ChildProcess master = new ChildProcess(
                 "east",
                 Host.local(),
-                List.of(TestCluster.launcher("ha-master"), "--config", file.toString()),
+                List.of(Checkout.launcher("ha-master"), "--config", file.toString()),
                 directory.resolve("log"));
         master.start();
         return master;
@@ -219,8 +221,8 @@ class MultiClusterIT {
 
     /** Changes each agent's settings, and has it read them again. */
     private static void setMasters(TestCluster cluster, String masters) throws Exception {
-        for (DatabaseServer server : cluster.databases().servers()) {
-            Path file = cluster.agentSettings(server.name());
+        for (DatabaseServer server : cluster.servers().group().servers()) {
+            Path file = cluster.agents().configFile(server.name());
             Files.writeString(
                     file, Files.readString(file).replaceFirst("masters: .*", "masters: [\"" + masters + "\"]"));
             CommandOutput.run(new ProcessBuilder(
@@ -229,7 +231,7 @@ class MultiClusterIT {
     }
 
     private CommandOutput hactl(int exitCode, String... arguments) throws Exception {
-        List<String> args = new ArrayList<>(List.of(TestCluster.launcher("hactl")));
+        List<String> args = new ArrayList<>(List.of(Checkout.launcher("hactl")));
         args.addAll(List.of(arguments));
         ProcessBuilder command = new ProcessBuilder(args);
         command.environment().put("HOME", workDir.toString());

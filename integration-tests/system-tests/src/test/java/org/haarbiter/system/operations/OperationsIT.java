@@ -34,6 +34,7 @@ import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -101,11 +102,11 @@ class OperationsIT {
         cluster = RESOURCES.add(TestCluster.open(spec));
         cluster.recover(TIMEOUT);
         backgroundLoad = RESOURCES.add(WriteWorkload.start(
-                cluster.dnsTarget(),
+                cluster.dns().writeTarget(),
                 WriteWorkload.Config.of(4, WRITES)
-                        .withWarmServers(cluster.addresses())
-                        .withHost(cluster.clientHost())
-                        .withClient(cluster.dataClient())));
+                        .withWarmServers(cluster.servers().addresses())
+                        .withHost(cluster.topology().clientHost())
+                        .withClient(cluster.servers().dataClient())));
         backgroundLoad.awaitAcknowledged(WRITES, TIMEOUT);
     }
 
@@ -117,7 +118,7 @@ class OperationsIT {
     @Order(1)
     void rejectedCommandsChangeNothing() throws Exception {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
-        String other = cluster.sqlGroup().servers().stream()
+        String other = cluster.servers().sqlGroup().servers().stream()
                 .map(SqlServer::name)
                 .filter(name -> !name.equals(primary.name()))
                 .findFirst()
@@ -202,7 +203,7 @@ class OperationsIT {
     private String runPreflightCheck(String member) throws Exception {
         Path settings = workDir.resolve("agent-" + member).resolve("ha-agent.yaml");
         CommandOutput result = CommandOutput.run(
-                new ProcessBuilder(TestCluster.launcher("ha-agent"), "check", "--config", settings.toString()));
+                new ProcessBuilder(Checkout.launcher("ha-agent"), "check", "--config", settings.toString()));
         assertThat(result.exitCode()).as(result.toString()).isZero();
         return result.out();
     }
@@ -365,7 +366,7 @@ class OperationsIT {
         backgroundLoad.awaitAcknowledged(backgroundLoad.history().ids().size() + WRITES, TIMEOUT);
         backgroundLoad.close();
         DatabaseServer last = cluster.awaitPrimary(TIMEOUT);
-        assertThat(cluster.clientHost().call(() -> backgroundLoad.findLostWrites(last)))
+        assertThat(cluster.topology().clientHost().call(() -> backgroundLoad.findLostWrites(last)))
                 .as("acknowledged and lost of " + backgroundLoad.history().ids().size())
                 .isEmpty();
     }
@@ -394,7 +395,7 @@ class OperationsIT {
         String reason = "kernel update on the old host";
         recover(cluster);
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
-        SqlServer target = cluster.sqlGroup().servers().stream()
+        SqlServer target = cluster.servers().sqlGroup().servers().stream()
                 .filter(s -> s != oldPrimary)
                 .findFirst()
                 .orElseThrow();
@@ -420,7 +421,7 @@ class OperationsIT {
             result.complete(hactl(cluster, "switchover", GROUP, "--reason", reason));
             return start;
         });
-        SqlServer newPrimary = cluster.sqlGroup().serverAt(loadResult.outage().newServer());
+        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
         assertThat(result.join().out()).as("says how long writes were frozen").contains("without writes (write pause)");
         verifySwitchoverCompleted(cluster, result.join(), oldPrimary, newPrimary);
         verifyHistory(cluster, "switchover", loadResult, newPrimary);
@@ -438,7 +439,7 @@ class OperationsIT {
             result.complete(hactl(cluster, "demote", GROUP, oldPrimary.name(), "--reason", reason));
             return start;
         });
-        SqlServer newPrimary = cluster.sqlGroup().serverAt(loadResult.outage().newServer());
+        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
         verifySwitchoverCompleted(cluster, result.join(), oldPrimary, newPrimary);
         verifyHistory(cluster, "demote", loadResult, newPrimary);
         verifyAuditLog(cluster, "demote", reason, oldPrimary, newPrimary);
@@ -463,11 +464,11 @@ class OperationsIT {
             assertThat(resumed.out()).contains("resumed");
             return faultedAt;
         });
-        SqlServer newPrimary = cluster.sqlGroup().serverAt(loadResult.outage().newServer());
+        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
         cluster.api().awaitPublished(GROUP, TIMEOUT);
         verifyHistory(cluster, "pause and resume", loadResult, newPrimary);
         assertThat(epoch(cluster)).isGreaterThan(epoch);
-        assertThat(cluster.dns().lookUp(cluster.writeName()))
+        assertThat(cluster.dns().server().lookUp(cluster.dns().writeName()))
                 .hasValue(newPrimary.address().host());
         SwitchView newest = cluster.api().switches(GROUP).get(0);
         assertThat(newest.kind()).isEqualTo("failover");
@@ -513,7 +514,7 @@ class OperationsIT {
         assertThat(unchanged.epoch()).isEqualTo(epoch);
         assertThat(unchanged.primary()).isEqualTo(oldPrimary.name());
         assertThat(unchanged.phase()).isEqualTo("steady");
-        assertThat(cluster.dns().lookUp(cluster.writeName()))
+        assertThat(cluster.dns().server().lookUp(cluster.dns().writeName()))
                 .hasValue(oldPrimary.address().host());
     }
 
@@ -541,7 +542,7 @@ class OperationsIT {
                 check: {kind: tcp, port: %d}
                 endpoints: {own: {address: 127.0.0.1}}
                 """.formatted(
-                        cluster.dns().address().port()));
+                        cluster.dns().server().address().port()));
         CommandOutput result =
                 hactl(cluster, "endpoint", "set", ENDPOINTS, "--file", file.toString(), "--reason", "a front");
         assertThat(result.exitCode()).as(result.err()).isZero();
@@ -554,7 +555,7 @@ class OperationsIT {
     void jsonHasDocumentedFields() throws Exception {
         TreeSet<String> seen = new TreeSet<>();
         for (String line :
-                Files.readAllLines(TestCluster.checkoutRoot().resolve("docs").resolve("reference/hactl.md"))) {
+                Files.readAllLines(Checkout.root().resolve("docs").resolve("reference/hactl.md"))) {
             // There is no Sentinel to import from here.
             if (!line.startsWith("| `hactl -o json ") || line.startsWith("| `hactl -o json import ")) {
                 continue;
@@ -600,7 +601,7 @@ class OperationsIT {
     @Order(20)
     void decommissionedMemberIsRemoved() throws Exception {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
-        SqlServer retired = cluster.sqlGroup().servers().stream()
+        SqlServer retired = cluster.servers().sqlGroup().servers().stream()
                 .filter(s -> s != primary)
                 .findFirst()
                 .orElseThrow();
@@ -629,14 +630,14 @@ class OperationsIT {
     void decommissionedGroupIsDeleted() throws Exception {
         String[] forget = {"group", "forget", GROUP, "--yes", "--reason", "its hosts are gone"};
         assertError(cluster, 1, "still report and would add it again immediately", forget);
-        for (SqlServer server : cluster.sqlGroup().servers()) {
+        for (SqlServer server : cluster.servers().sqlGroup().servers()) {
             cluster.agent(server.name()).terminate();
             server.terminate();
         }
         assertThat(retryUntilAccepted(cluster, forget).out()).contains("is deleted");
         assertThat(hactl(cluster, "group", "list").out()).doesNotContain(GROUP);
-        awaitAddresses(cluster, cluster.writeName(), List.of());
-        awaitAddresses(cluster, cluster.readName(), List.of());
+        awaitAddresses(cluster, cluster.dns().writeName(), List.of());
+        awaitAddresses(cluster, cluster.dns().readName(), List.of());
     }
 
     /** The masters believe that an agent has ended once they have heard nothing of it for a while. */
@@ -657,13 +658,13 @@ class OperationsIT {
 
     private static void awaitAddresses(TestCluster cluster, String name, List<String> expected) throws IOException {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        List<String> found = DnsQuery.query(cluster.dns().address(), name, "A");
+        List<String> found = DnsQuery.query(cluster.dns().server().address(), name, "A");
         while (!found.equals(expected)) {
             assertThat(System.nanoTime() - deadline)
                     .as("the name holds %s", found)
                     .isNegative();
             LockSupport.parkNanos(20_000_000);
-            found = DnsQuery.query(cluster.dns().address(), name, "A");
+            found = DnsQuery.query(cluster.dns().server().address(), name, "A");
         }
     }
 
@@ -679,16 +680,16 @@ class OperationsIT {
     /** Writes before, during and after the act; ends when another server than the old primary has taken writes for a while. */
     private static LoadResult runUnderLoad(TestCluster cluster, SqlServer oldPrimary, Operation operation)
             throws Exception {
-        long firstId = cluster.clientHost()
+        long firstId = cluster.topology().clientHost()
                         .call(() -> Long.parseLong(cluster.awaitSteady(TIMEOUT)
                                 .queryAsRoot("SELECT COALESCE(MAX(id), 0) FROM app.writes")))
                 + 100_000;
         WriteWorkload load = WriteWorkload.start(
-                cluster.dnsTarget(),
+                cluster.dns().writeTarget(),
                 WriteWorkload.Config.of(8, WRITES_PER_SECOND)
-                        .withWarmServers(cluster.addresses())
+                        .withWarmServers(cluster.servers().addresses())
                         .withFirstId(firstId)
-                        .withHost(cluster.clientHost()));
+                        .withHost(cluster.topology().clientHost()));
         WriteHistory.Outage outage;
         try (load) {
             load.awaitAcknowledged(WRITES_PER_SECOND, TIMEOUT);
@@ -696,8 +697,8 @@ class OperationsIT {
             outage = load.awaitOutageEnd(start, oldPrimary.address(), TIMEOUT);
             load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, TIMEOUT);
         }
-        SqlServer newPrimary = cluster.sqlGroup().serverAt(outage.newServer());
-        return new LoadResult(load.history(), cluster.clientHost().call(() -> load.findLostWrites(newPrimary)), outage);
+        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(outage.newServer());
+        return new LoadResult(load.history(), cluster.topology().clientHost().call(() -> load.findLostWrites(newPrimary)), outage);
     }
 
     /** hactl waited for all of it: nothing is waited for here but the old primary's way back as a replica. */
@@ -710,7 +711,7 @@ class OperationsIT {
                         "switchover of group '" + GROUP + "' from " + oldPrimary.name(),
                         newPrimary.name() + " is writable at epoch " + epoch(cluster),
                         "all DNS servers are updated");
-        assertThat(cluster.dns().lookUp(cluster.writeName()))
+        assertThat(cluster.dns().server().lookUp(cluster.dns().writeName()))
                 .hasValue(newPrimary.address().host());
         GroupView group = cluster.api()
                 .await(

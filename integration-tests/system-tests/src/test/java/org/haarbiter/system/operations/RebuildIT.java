@@ -21,6 +21,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -37,7 +38,7 @@ class RebuildIT {
             value = TestClusterSpec.Engine.class,
             names = {"MARIADB", "MYSQL"})
     void divergedOldPrimaryIsRebuiltAndErrantTransactionsAreSaved(TestClusterSpec.Engine engine) throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-rebuild-");
+        Path workDir = WorkDirectories.create("ha-arbiter-rebuild-");
         System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
                 .withMembers(MEMBERS)
@@ -46,10 +47,10 @@ class RebuildIT {
             SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
             // By name only: a client that tries every member would write to the old primary while it is open by hand.
             WriteWorkload load = WriteWorkload.start(
-                    cluster.dnsTarget(),
+                    cluster.dns().writeTarget(),
                     WriteWorkload.Config.of(4, 200)
-                            .withWarmServers(cluster.addresses())
-                            .withHost(cluster.clientHost()));
+                            .withWarmServers(cluster.servers().addresses())
+                            .withHost(cluster.topology().clientHost()));
             SqlServer newPrimary;
             try (load) {
                 load.awaitAcknowledged(400, TIMEOUT);
@@ -101,7 +102,7 @@ class RebuildIT {
             String binlogSql = "SET sql_log_bin=" + (engine == TestClusterSpec.Engine.MYSQL ? 0 : 1);
             verifyReplicaWithMissingRowsIsRebuilt(cluster, oldPrimary, newPrimary, binlogSql);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static void verifyReplicaWithMissingRowsIsRebuilt(
@@ -140,7 +141,7 @@ class RebuildIT {
             value = TestClusterSpec.Engine.class,
             names = {"MARIADB", "MYSQL"})
     void primaryWithResetBinlogIsReplacedAndRebuilt(TestClusterSpec.Engine engine) throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-reset-");
+        Path workDir = WorkDirectories.create("ha-arbiter-reset-");
         System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
                 .withMembers(MEMBERS)
@@ -148,7 +149,7 @@ class RebuildIT {
             cluster.recover(TIMEOUT);
             SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
             WriteWorkload load = WriteWorkload.start(
-                    cluster.anyMemberTarget(), WriteWorkload.Config.of(4, 200).withHost(cluster.clientHost()));
+                    cluster.servers().anyMemberTarget(), WriteWorkload.Config.of(4, 200).withHost(cluster.topology().clientHost()));
             SqlServer newPrimary;
             List<Long> beforeReset;
             try (load) {
@@ -218,7 +219,7 @@ class RebuildIT {
             });
             awaitSameRows(oldPrimary, newPrimary);
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static void awaitSameRows(SqlServer first, SqlServer second) throws Exception {

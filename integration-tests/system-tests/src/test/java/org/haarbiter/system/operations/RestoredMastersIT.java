@@ -18,6 +18,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -52,7 +53,7 @@ class RestoredMastersIT {
             long deadline = System.nanoTime() + TIMEOUT.toNanos();
             while (true) {
                 try {
-                    assertThat(DnsQuery.query(cluster.masterDnsAddresses().get(0), cluster.writeName(), "A"))
+                    assertThat(DnsQuery.query(cluster.dns().embeddedServers().get(0), cluster.dns().writeName(), "A"))
                             .as("the first answer")
                             .containsExactly(primary);
                     return;
@@ -78,7 +79,7 @@ class RestoredMastersIT {
     private static void restore(TestCluster cluster, Path workDir) throws Exception {
         cluster.master("m1").kill9();
         cluster.master("m1").awaitExit(TIMEOUT);
-        TestCluster.deleteWorkDirectory(raftLog(workDir));
+        WorkDirectories.delete(raftLog(workDir));
         copy(workDir.resolve("backup"), raftLog(workDir));
         cluster.master("m1").start();
     }
@@ -93,7 +94,7 @@ class RestoredMastersIT {
         long lostEpoch = awaitServed(cluster, 1).epoch();
 
         WriteWorkload load = WriteWorkload.start(
-                cluster.dnsTarget(), WriteWorkload.Config.of(2, 50).withHost(cluster.clientHost()));
+                cluster.dns().writeTarget(), WriteWorkload.Config.of(2, 50).withHost(cluster.topology().clientHost()));
         try (load) {
             restore(cluster, workDir);
             assertThat(awaitServed(cluster, lostEpoch).primary()).isEqualTo(primary.name());
@@ -107,11 +108,11 @@ class RestoredMastersIT {
                 recovered.members().stream().map(MemberView::name).toList();
         cluster.master("m1").kill9();
         cluster.master("m1").awaitExit(TIMEOUT);
-        TestCluster.deleteWorkDirectory(raftLog(workDir));
+        WorkDirectories.delete(raftLog(workDir));
         for (String member : members) {
             cluster.agent(member).kill9();
             cluster.agent(member).awaitExit(TIMEOUT);
-            TestCluster.deleteWorkDirectory(workDir.resolve("agent-" + member).resolve("state"));
+            WorkDirectories.delete(workDir.resolve("agent-" + member).resolve("state"));
         }
         cluster.master("m1").start();
         for (String member : members) {

@@ -30,6 +30,7 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
@@ -151,7 +152,7 @@ class RunbooksIT {
     }
 
     private void addRemoveAndReplace() throws Exception {
-        cluster.newJoiningMaster();
+        cluster.masters().newJoiningMaster();
         String line = Files.readAllLines(settings("m4")).stream()
                 .filter(text -> text.startsWith("  m4:"))
                 .findFirst()
@@ -177,7 +178,7 @@ class RunbooksIT {
                         tuple("master-added", "new site"));
         assertThat(hactl(List.of("log")).out()).contains("is added: new site", "is removed: damaged log");
         for (String master : MASTERS) {
-            cluster.awaitAudited(master, TIMEOUT, "\"master-added\"", "new disk", "site closed");
+            cluster.masters().awaitAudited(master, TIMEOUT, "\"master-added\"", "new disk", "site closed");
         }
     }
 
@@ -187,7 +188,7 @@ class RunbooksIT {
         awaitVoters(MASTERS);
         assertThat(Files.readString(log("m3"))).contains("joins generation", "snapshot loaded");
         for (String master : MASTERS) {
-            cluster.awaitAudited(master, TIMEOUT, "masters-restored");
+            cluster.masters().awaitAudited(master, TIMEOUT, "masters-restored");
         }
     }
 
@@ -202,7 +203,7 @@ class RunbooksIT {
         assertThat(hactl(List.of("note", TestCluster.GROUP, "--reason", "after the last snapshot"))
                         .exitCode())
                 .isZero();
-        cluster.awaitAudited("m3", TIMEOUT, "after the last snapshot");
+        cluster.masters().awaitAudited("m3", TIMEOUT, "after the last snapshot");
         kill(List.of("m1", "m2"));
 
         run("Recover from a lost quorum");
@@ -233,7 +234,7 @@ class RunbooksIT {
         String added = "\"%1$s:17201\", \"%1$s:17202\", \"%1$s:17203\", ".formatted(NEW_HOST);
         run("Change all addresses", (name, text) -> text.replace("masters: [", "masters: [" + added), (name, text) -> {
             host = NEW_HOST;
-            api = new ArbiterApi(MASTERS.stream().map(this::admin).toList(), cluster.clientHost());
+            api = new ArbiterApi(MASTERS.stream().map(this::admin).toList(), cluster.topology().clientHost());
             return text.replace(OLD_HOST + ":17", NEW_HOST + ":17");
         });
         awaitVoters(MASTERS);
@@ -280,12 +281,12 @@ class RunbooksIT {
     private WriteWorkload startLoad() {
         nextId += 1_000_000;
         return WriteWorkload.start(
-                cluster.dnsTarget(),
-                WriteWorkload.Config.of(2, RATE).withFirstId(nextId).withClient(cluster.dataClient()));
+                cluster.dns().writeTarget(),
+                WriteWorkload.Config.of(2, RATE).withFirstId(nextId).withClient(cluster.servers().dataClient()));
     }
 
     private void readPage() throws IOException {
-        for (String section : Files.readString(TestCluster.checkoutRoot().resolve("docs/how-to/manage-masters.md"))
+        for (String section : Files.readString(Checkout.root().resolve("docs/how-to/manage-masters.md"))
                 .split("(?m)^##+ ", -1)) {
             List<Step> steps = COMMAND.matcher(section)
                     .results()
@@ -309,14 +310,14 @@ class RunbooksIT {
             System.out.println(heading + ": " + String.join(" ", step.args()) + " # " + step.hosts());
             boolean agents = step.hosts().equals("every agent");
             List<String> names = agents
-                    ? cluster.databases().servers().stream()
+                    ? cluster.servers().group().servers().stream()
                             .<String>map(DatabaseServer::name)
                             .toList()
                     : List.of(step.hosts().split(", ", -1));
             Edit edit = step.args().get(0).equals("editor") ? remaining.remove() : null;
             for (String name : names) {
                 if (edit != null) {
-                    Path file = agents ? cluster.agentSettings(name) : settings(name);
+                    Path file = agents ? cluster.agents().configFile(name) : settings(name);
                     Files.writeString(file, edit.apply(name, Files.readString(file)));
                 } else {
                     execute(
@@ -366,7 +367,7 @@ class RunbooksIT {
             }
             case "restart ha-agent@NAME" -> {
                 stop(cluster.agent(name));
-                Path log = cluster.agentSettings(name).resolveSibling("log");
+                Path log = cluster.agents().configFile(name).resolveSibling("log");
                 int before = Files.readString(log).length();
                 cluster.agent(name).start();
                 await(
@@ -406,7 +407,7 @@ class RunbooksIT {
     }
 
     private CommandOutput launch(String program, List<String> arguments) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(List.of(TestCluster.launcher(program)));
+        List<String> command = new ArrayList<>(List.of(Checkout.launcher(program)));
         command.addAll(arguments);
         ProcessBuilder builder =
                 new ProcessBuilder(command).directory(RESOURCES.workDir().toFile());
@@ -438,7 +439,7 @@ class RunbooksIT {
     }
 
     private HostPort admin(String master) {
-        return new HostPort(host, cluster.adminAddress(master).port());
+        return new HostPort(host, cluster.masters().adminAddress(master).port());
     }
 
     private static Path settings(String master) {

@@ -28,9 +28,10 @@ import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -48,7 +49,7 @@ class SecurityIT {
 
     @Test
     void rolesAreEnforcedAndNoSecretLeaks() throws Exception {
-        workDir = TestCluster.newWorkDirectory("ha-arbiter-security-");
+        workDir = WorkDirectories.create("ha-arbiter-security-");
         certificates = workDir.resolve("certificates");
         System.out.println("security: evidence is kept in " + workDir + " if this fails");
         String tokenLine = makeCertificates();
@@ -115,7 +116,7 @@ class SecurityIT {
             }
         }
         verifyNoSecretLeaked();
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /** An agent's host can be looked at before the agent runs: whether the masters take its certificate is part of that. */
@@ -135,7 +136,7 @@ class SecurityIT {
 
     private static String runPreflightCheck(Path settings) throws Exception {
         return CommandOutput.run(
-                        new ProcessBuilder(TestCluster.launcher("ha-agent"), "check", "--config", settings.toString()))
+                        new ProcessBuilder(Checkout.launcher("ha-agent"), "check", "--config", settings.toString()))
                 .out();
     }
 
@@ -235,7 +236,7 @@ class SecurityIT {
 
     private CommandOutput runScript(String... args) throws Exception {
         List<String> command = new ArrayList<>(
-                List.of(TestCluster.launcher("make-certs.sh"), "--dir", certificates.toString(), "--days", "30"));
+                List.of(Checkout.launcher("make-certs.sh"), "--dir", certificates.toString(), "--days", "30"));
         command.addAll(List.of(args));
         return CommandOutput.run(new ProcessBuilder(command));
     }
@@ -337,7 +338,7 @@ class SecurityIT {
         return new ChildProcess(
                 name,
                 Host.local(),
-                List.of(TestCluster.launcher(launcher), "--config", settings.toString()),
+                List.of(Checkout.launcher(launcher), "--config", settings.toString()),
                 workDir.resolve(name).resolve("log"));
     }
 
@@ -358,7 +359,7 @@ class SecurityIT {
     }
 
     private CommandOutput hactl(List<String> authArgs, String... arguments) throws Exception {
-        List<String> command = new ArrayList<>(List.of(TestCluster.launcher("hactl")));
+        List<String> command = new ArrayList<>(List.of(Checkout.launcher("hactl")));
         command.addAll(List.of(arguments));
         command.addAll(authArgs);
         ProcessBuilder builder = new ProcessBuilder(command);

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,7 +29,7 @@ class CdsArchiveIT {
     void trainingMastersRejectOtherLocalUsers(@TempDir Path workDir) throws Exception {
         Path archive = workDir.resolve("ha-master.jsa");
         Path log = workDir.resolve("log");
-        Process script = new ProcessBuilder(TestCluster.launcher("archive-classes.sh"), archive.toString())
+        Process script = new ProcessBuilder(Checkout.launcher("archive-classes.sh"), archive.toString())
                 .redirectErrorStream(true)
                 .redirectOutput(log.toFile())
                 .start();

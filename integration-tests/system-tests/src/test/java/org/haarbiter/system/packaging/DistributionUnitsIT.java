@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.Objects;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.ServerBinaries;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -26,7 +26,7 @@ class DistributionUnitsIT {
     @Test
     void agentsFindFenceAndKillTheirServers() throws Exception {
         RootPrivileges.assumeMounts("boot a second system");
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-units-");
+        Path workDir = WorkDirectories.create("ha-arbiter-units-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         Path mysqld = ServerBinaries.mysql().path().toRealPath();
         Path mysql = home(mysqld);
@@ -54,7 +54,7 @@ class DistributionUnitsIT {
                                 .combined());
             }
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private void writesFilesOnlyAfterAdoption(SystemdContainer host) throws Exception {

@@ -14,7 +14,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.systemd.NotifyListener;
-import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,7 +58,7 @@ final class FakeSystemd implements AutoCloseable {
         this.settings = settings.toAbsolutePath();
         this.directory = Files.createDirectories(directory);
         for (String line : Files.readAllLines(
-                TestCluster.checkoutRoot().resolve("conf").resolve("systemd").resolve("ha-agent@.service"))) {
+                Checkout.root().resolve("conf").resolve("systemd").resolve("ha-agent@.service"))) {
             int separator = line.indexOf('=');
             if (!line.startsWith("#") && separator > 0) {
                 unit.put(line.substring(0, separator), line.substring(separator + 1));
@@ -99,7 +99,7 @@ final class FakeSystemd implements AutoCloseable {
 
     private List<String> command(String key) {
         return List.of(setting(key)
-                .replace("/usr/lib/ha-arbiter/agent/bin/ha-agent", TestCluster.launcher("ha-agent"))
+                .replace("/usr/lib/ha-arbiter/agent/bin/ha-agent", Checkout.launcher("ha-agent"))
                 .replace("/etc/ha-arbiter/agent-%i.yaml", settings.toString())
                 .split(" "));
     }

@@ -8,8 +8,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
-import org.haarbiter.testkit.cluster.TestCluster;
 
 /** A root directory into which the Debian packages of this build are installed by dpkg; the machine's own is left alone. One thread. */
 final class PackageRoot {
@@ -28,7 +28,7 @@ final class PackageRoot {
 
     /** A file of one module's directory {@code target}: the package, or the archive. */
     static Path artifact(String module, String prefix, String suffix) throws IOException {
-        Path target = TestCluster.checkoutRoot().resolve(module).resolve("target");
+        Path target = Checkout.root().resolve(module).resolve("target");
         try (Stream<Path> files = Files.list(target)) {
             return files.filter(file -> file.getFileName().toString().startsWith(prefix)
                             && file.getFileName().toString().endsWith(suffix))

@@ -21,6 +21,7 @@ import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -92,7 +93,7 @@ class PackagesIT {
     @Test
     void rollingUpgradeCausesNoSwitchOrFailedWrite() throws Exception {
         RootPrivileges.assumeRoot("install packages with dpkg");
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-packages-");
+        Path workDir = WorkDirectories.create("ha-arbiter-packages-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         PackageRoot root = new PackageRoot(workDir.resolve("root"));
         List<Path> debs = PackageRoot.debs();
@@ -113,11 +114,11 @@ class PackagesIT {
             cluster.recover(TIMEOUT);
             SqlServer primary = cluster.awaitSteady(TIMEOUT);
             WriteWorkload load = WriteWorkload.start(
-                    cluster.dnsTarget(),
+                    cluster.dns().writeTarget(),
                     WriteWorkload.Config.of(4, WRITES)
                             .withLongTimeouts()
-                            .withWarmServers(cluster.addresses())
-                            .withHost(cluster.clientHost()));
+                            .withWarmServers(cluster.servers().addresses())
+                            .withHost(cluster.topology().clientHost()));
             try (load) {
                 // An agent that opened its server less than a lease ago would fence it before it stops.
                 load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
@@ -133,8 +134,8 @@ class PackagesIT {
                         cluster,
                         load,
                         root.resolve(""),
-                        cluster.masterNames(),
-                        cluster.sqlGroup().servers());
+                        cluster.masters().names(),
+                        cluster.servers().sqlGroup().servers());
                 assertThat(CommandOutput.run(hactl(root, cluster)).combined())
                         .contains("leader m", TestCluster.GROUP, primary.name());
                 assertThat(commandLine(cluster.master("m1").pid()))
@@ -148,7 +149,7 @@ class PackagesIT {
                 root.install(upgrades);
                 assertThat(conffile).hasContent("HA_ARBITER_NICENESS=-5");
                 rollingRestart(
-                        cluster, load, root.resolve(""), List.of(cluster.awaitLeader(TIMEOUT)), List.of(primary));
+                        cluster, load, root.resolve(""), List.of(cluster.masters().awaitLeader(TIMEOUT)), List.of(primary));
             }
             assertThat(load.findLostWrites(primary))
                     .as("acknowledged writes lost")
@@ -166,7 +167,7 @@ class PackagesIT {
                 .doesNotExist();
         assertThat(settings).as("the operator's own").exists();
         assertThat(root.resolve("var/lib/ha-arbiter/agent")).exists();
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static ProcessBuilder hactl(PackageRoot root, TestCluster cluster) {
@@ -191,13 +192,13 @@ class PackagesIT {
         long start = System.nanoTime();
         for (String master : masters) {
             ChildProcess oldProcess = cluster.master(master);
-            cluster.upgradeMaster(master, binDir.resolve("ha-master"));
+            cluster.masters().upgrade(master, binDir.resolve("ha-master"));
             assertThat(oldProcess.exitCode()).as(master + "'s end").isEqualTo(143);
             awaitCaughtUp(cluster, master);
         }
         for (SqlServer server : servers) {
             ChildProcess oldProcess = cluster.agent(server.name());
-            cluster.upgradeAgent(server.name(), binDir.resolve("ha-agent"));
+            cluster.agents().upgrade(server.name(), binDir.resolve("ha-agent"));
             assertThat(oldProcess.exitCode())
                     .as("the end of the agent of " + server.name())
                     .isEqualTo(143);
@@ -224,11 +225,11 @@ class PackagesIT {
     }
 
     private static void awaitCaughtUp(TestCluster cluster, String master) {
-        cluster.awaitLeader(TIMEOUT);
+        cluster.masters().awaitLeader(TIMEOUT);
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (true) {
             StatusView leaderStatus = cluster.api().status();
-            StatusView localStatus = cluster.api().localStatus(cluster.adminAddress(master));
+            StatusView localStatus = cluster.api().localStatus(cluster.masters().adminAddress(master));
             if (leaderStatus != null
                     && localStatus != null
                     && !leaderStatus.leader().isEmpty()

@@ -10,9 +10,11 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -24,7 +26,7 @@ class SharedAgentIT {
 
     @Test
     void addingHangingAndRemovingServersDoesNotAffectOthers() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-shared-");
+        Path workDir = WorkDirectories.create("ha-arbiter-shared-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         Path directory = workDir.resolve("agent-host.d");
         Path log = workDir.resolve("systemd").resolve("log");
@@ -37,7 +39,7 @@ class SharedAgentIT {
             Files.writeString(directory.resolve("broken.yaml"), "group: [");
             Files.copy(directory.resolve("a-1.yaml"), directory.resolve("twin.yaml"));
             CommandOutput result = CommandOutput.run(
-                    new ProcessBuilder(TestCluster.launcher("ha-agent"), "--config", directory.toString(), "--check"));
+                    new ProcessBuilder(Checkout.launcher("ha-agent"), "--config", directory.toString(), "--check"));
             assertThat(result.exitCode()).isEqualTo(2);
             assertThat(result.combined())
                     .contains(
@@ -110,7 +112,7 @@ class SharedAgentIT {
                                     .anyMatch(m -> m.writes().writableEpoch() == g.epoch() && m.healthy()));
             systemd.stop();
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static List<? extends DatabaseServer> addSharedGroup(
@@ -118,7 +120,7 @@ class SharedAgentIT {
         List<? extends DatabaseServer> servers = cluster.prepareGroup(group, number, TestClusterSpec.Engine.REDIS)
                 .servers();
         for (DatabaseServer server : servers) {
-            cluster.copyAgentSettings(server.name(), directory);
+            cluster.agents().copyConfig(server.name(), directory);
         }
         return servers;
     }

@@ -19,6 +19,7 @@ import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -38,7 +39,7 @@ class SystemdIT {
     @Test
     void killedOrHungAgentFencesServerButRestartFailsNoWrite() throws Exception {
         RootPrivileges.assumeMounts("boot a second system");
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-systemd-");
+        Path workDir = WorkDirectories.create("ha-arbiter-systemd-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         Path journal = workDir.resolve("journal.txt");
         Path writes = workDir.resolve("writes.txt");
@@ -89,7 +90,7 @@ class SystemdIT {
                 Files.writeString(journal, host.run("journalctl --no-pager").combined());
             }
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     private static String script(String name) throws IOException {
@@ -138,7 +139,7 @@ class SystemdIT {
     /** A MySQL group with replicas that is not lossless. A fake systemd reports when each step of the watchdog happens. */
     @Test
     void frozenAgentFencesServerButUpgradeFailsNoWrite() throws Exception {
-        Path workDir = TestCluster.newWorkDirectory("ha-arbiter-guard-");
+        Path workDir = WorkDirectories.create("ha-arbiter-guard-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MYSQL,
@@ -154,11 +155,11 @@ class SystemdIT {
             SqlServer primary = cluster.awaitSteady(TIMEOUT);
             Path settings = workDir.resolve("agent-" + primary.name()).resolve("ha-agent.yaml");
             WriteWorkload load = WriteWorkload.start(
-                    cluster.dnsTarget(),
+                    cluster.dns().writeTarget(),
                     WriteWorkload.Config.of(4, WRITES)
                             .withLongTimeouts()
-                            .withWarmServers(cluster.addresses())
-                            .withHost(cluster.clientHost()));
+                            .withWarmServers(cluster.servers().addresses())
+                            .withHost(cluster.topology().clientHost()));
             try (load;
                     FakeSystemd systemd = new FakeSystemd(primary.name(), settings, workDir.resolve("systemd"))) {
                 // An agent that opened its server less than a lease ago would fence it before it stops.
@@ -168,7 +169,7 @@ class SystemdIT {
                 verifyHungAgentFencesServer(cluster, load, systemd, primary);
             }
         }
-        TestCluster.deleteWorkDirectory(workDir);
+        WorkDirectories.delete(workDir);
     }
 
     /**

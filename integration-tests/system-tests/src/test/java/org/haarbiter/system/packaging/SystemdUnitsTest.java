@@ -9,8 +9,8 @@ import java.nio.file.Path;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,7 +29,7 @@ class SystemdUnitsTest {
     }
 
     private static Path unit(String name) {
-        return TestCluster.checkoutRoot().resolve("conf").resolve("systemd").resolve(name);
+        return Checkout.root().resolve("conf").resolve("systemd").resolve(name);
     }
 
     @ParameterizedTest
@@ -60,7 +60,7 @@ class SystemdUnitsTest {
                 Files.readString(unit(name))
                         .replaceAll(
                                 "/usr/lib/ha-arbiter/[a-z]+/bin",
-                                TestCluster.checkoutRoot().resolve("scripts").toString())
+                                Checkout.root().resolve("scripts").toString())
                         .replaceAll("(?m)^Documentation=.*$", ""));
         CommandOutput result =
                 CommandOutput.run(new ProcessBuilder("systemd-analyze", "verify", "--man=no", copy.toString()));

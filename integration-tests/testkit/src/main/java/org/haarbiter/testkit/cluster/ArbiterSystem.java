@@ -30,9 +30,9 @@ public record ArbiterSystem(TestCluster cluster) implements HaSystem {
     @Override
     public WriteWorkload.Target target(FailoverRun.Client client) {
         return switch (client) {
-            case DNS -> cluster.dnsTarget();
-            case ANY -> cluster.anyMemberTarget();
-            case SENTINEL -> new WriteWorkload.Sentinels(cluster.sentinels(), TestCluster.GROUP);
+            case DNS -> cluster.dns().writeTarget();
+            case ANY -> cluster.servers().anyMemberTarget();
+            case SENTINEL -> new WriteWorkload.Sentinels(cluster.masters().sentinelAddresses(), TestCluster.GROUP);
         };
     }
 

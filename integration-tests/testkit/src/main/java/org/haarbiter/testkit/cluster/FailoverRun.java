@@ -94,25 +94,25 @@ public final class FailoverRun {
         return run(
                 cluster,
                 new ArbiterSystem(cluster),
-                new Spec(fault, client, cluster.dataClient(), writesPerSecond, firstId, Duration.ZERO));
+                new Spec(fault, client, cluster.servers().dataClient(), writesPerSecond, firstId, Duration.ZERO));
     }
 
     /** Runs one failover; the group must be whole. If the fault doesn't end, the struck server stays as the fault left it. */
     public static Result run(TestCluster cluster, HaSystem system, Spec spec) throws IOException {
         DatabaseServer oldPrimary = system.awaitRecovered(TIMEOUT);
         WriteWorkload.Config config = WriteWorkload.Config.of(8, spec.writesPerSecond())
-                .withWarmServers(cluster.addresses())
+                .withWarmServers(cluster.servers().addresses())
                 .withFirstId(spec.firstId())
-                .withHost(cluster.clientHost())
+                .withHost(cluster.topology().clientHost())
                 .withClient(spec.dataClient());
         WriteWorkload workload = WriteWorkload.start(system.target(spec.client()), config);
         List<WriteWorkload> workloads = new ArrayList<>(List.of(workload));
         if (spec.fault() == Fault.PARTITION && !spec.faultDuration().isZero()) {
             // A client on the primary's side of the cut.
             workloads.add(WriteWorkload.start(
-                    cluster.anyMemberTarget(),
+                    cluster.servers().anyMemberTarget(),
                     config.withFirstId(spec.firstId() + SECOND_CLIENT_OFFSET)
-                            .withHost(cluster.hostsOf(oldPrimary).get(0))));
+                            .withHost(cluster.servers().hostsOf(oldPrimary).get(0))));
         }
         WriteHistory.Outage outage;
         try {
@@ -130,7 +130,7 @@ public final class FailoverRun {
             workloads.forEach(WriteWorkload::close);
         }
         if (spec.fault() == Fault.PARTITION && spec.faultDuration().isZero()) {
-            cluster.setIsolated(oldPrimary.name(), false);
+            cluster.servers().setIsolated(oldPrimary.name(), false);
         }
         DatabaseServer finalPrimary = system.awaitSettled(TIMEOUT);
         List<HostPort> primaries = new ArrayList<>(List.of(oldPrimary.address(), outage.newServer()));
@@ -152,7 +152,7 @@ public final class FailoverRun {
                 spec.fault().label(),
                 spec.client().label(),
                 oldPrimary.name(),
-                cluster.databases().serverAt(outage.newServer()).name(),
+                cluster.servers().group().serverAt(outage.newServer()).name(),
                 outage.durationMillis(),
                 outage.firstNewMillis(),
                 system.phases(),
@@ -163,7 +163,7 @@ public final class FailoverRun {
 
     private static Set<Long> storedIds(TestCluster cluster, Spec spec, DatabaseServer finalPrimary) throws IOException {
         try {
-            return cluster.clientHost().call(() -> spec.dataClient().storedIds(finalPrimary, spec.firstId()));
+            return cluster.topology().clientHost().call(() -> spec.dataClient().storedIds(finalPrimary, spec.firstId()));
         } catch (IOException | RuntimeException e) {
             throw e;
         } catch (Exception e) {

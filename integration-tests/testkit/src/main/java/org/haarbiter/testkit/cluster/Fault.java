@@ -19,7 +19,7 @@ public enum Fault {
         switch (this) {
             case KILL -> primary.kill9();
             case HANG -> primary.freeze();
-            case PARTITION -> cluster.setIsolated(primary.name(), true);
+            case PARTITION -> cluster.servers().setIsolated(primary.name(), true);
             case SWITCHOVER -> system.switchOver();
         }
     }
@@ -29,7 +29,7 @@ public enum Fault {
         switch (this) {
             case KILL -> {}
             case HANG -> server.thaw();
-            case PARTITION -> cluster.setIsolated(server.name(), false);
+            case PARTITION -> cluster.servers().setIsolated(server.name(), false);
             case SWITCHOVER -> {
                 return;
             }

@@ -22,7 +22,7 @@ final class FaultContext {
         this.cluster = cluster;
         this.random = random;
         this.primary = cluster.awaitPrimary(TIMEOUT);
-        this.leader = cluster.awaitLeader(TIMEOUT);
+        this.leader = cluster.masters().awaitLeader(TIMEOUT);
     }
 
     TestCluster cluster() {
@@ -30,7 +30,7 @@ final class FaultContext {
     }
 
     VirtualNetwork network() {
-        return cluster.network();
+        return cluster.topology().network();
     }
 
     DatabaseServer primary() {
@@ -49,7 +49,7 @@ final class FaultContext {
 
     /** All members but the primary. */
     List<DatabaseServer> replicas() {
-        List<DatabaseServer> replicas = new ArrayList<>(cluster.databases().servers());
+        List<DatabaseServer> replicas = new ArrayList<>(cluster.servers().group().servers());
         replicas.remove(primary);
         return replicas;
     }
@@ -70,24 +70,24 @@ final class FaultContext {
     }
 
     List<ChildProcess> masters() {
-        return cluster.masterNames().stream().map(cluster::master).toList();
+        return cluster.masters().names().stream().map(cluster::master).toList();
     }
 
     VirtualNetwork.Node host(DatabaseServer server) {
-        return cluster.node(server.name());
+        return cluster.topology().node(server.name());
     }
 
     VirtualNetwork.Node leaderHost() {
-        return cluster.node(leader);
+        return cluster.topology().node(leader);
     }
 
     List<VirtualNetwork.Node> masterHosts() {
-        return cluster.masterNames().stream().map(cluster::node).toList();
+        return cluster.masters().names().stream().map(cluster.topology()::node).toList();
     }
 
     /** The primary's host, and the host of its site's clients, which go on talking to the primary. */
     List<VirtualNetwork.Node> primaryWithClients() {
-        return List.of(host(primary), cluster.clientHost(cluster.siteOf(primary)));
+        return List.of(host(primary), cluster.topology().clientHost(cluster.servers().siteOf(primary)));
     }
 
     /**
@@ -95,7 +95,7 @@ final class FaultContext {
      * the other masters are a majority.
      */
     List<VirtualNetwork.Node> primarySiteWithLeader() {
-        List<VirtualNetwork.Node> side = new ArrayList<>(cluster.siteHosts(cluster.siteOf(primary)));
+        List<VirtualNetwork.Node> side = new ArrayList<>(cluster.topology().siteHosts(cluster.servers().siteOf(primary)));
         side.removeAll(masterHosts());
         side.add(leaderHost());
         return side;
@@ -105,7 +105,7 @@ final class FaultContext {
     List<VirtualNetwork.Node> hostsExcept(List<VirtualNetwork.Node> side) {
         List<VirtualNetwork.Node> others = new ArrayList<>();
         for (String site : List.of("north", "south", "west")) {
-            others.addAll(cluster.siteHosts(site));
+            others.addAll(cluster.topology().siteHosts(site));
         }
         others.removeAll(side);
         return others;

@@ -16,6 +16,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import org.awaitility.core.ConditionTimeoutException;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.SwitchView;
@@ -166,7 +167,7 @@ public final class FaultScenarioRunner {
         Result result = runner.checkResults();
         try {
             fixture.teardown().undo();
-        } catch (IOException | IllegalStateException e) {
+        } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
             return result.withViolation("the preparation can't be taken back: " + e.getMessage());
         }
         return result;
@@ -197,7 +198,7 @@ public final class FaultScenarioRunner {
             if (clientsRunning) {
                 clients.awaitMoreWrites(TIMEOUT);
             }
-        } catch (IOException | DataClient.Failure | IllegalStateException e) {
+        } catch (IOException | DataClient.Failure | IllegalStateException | ConditionTimeoutException e) {
             violations.add(String.valueOf(e.getMessage()));
         }
     }
@@ -219,7 +220,7 @@ public final class FaultScenarioRunner {
                 clients.close();
                 clientsRunning = false;
             }
-            for (DatabaseServer server : cluster.databases().servers()) {
+            for (DatabaseServer server : cluster.servers().group().servers()) {
                 if (!server.isAlive()) {
                     notes.add(server.name() + " had been killed and is started again");
                     server.restart();
@@ -292,12 +293,12 @@ public final class FaultScenarioRunner {
 
     /** Checks that all masters and agents run. Only a story ends one of them, and that story has started it again. */
     private void checkProcessesAlive() {
-        for (String master : cluster.masterNames()) {
+        for (String master : cluster.masters().names()) {
             if (!cluster.master(master).isAlive()) {
                 violations.add("master " + master + " ended by itself");
             }
         }
-        for (DatabaseServer server : cluster.databases().servers()) {
+        for (DatabaseServer server : cluster.servers().group().servers()) {
             if (!cluster.agent(server.name()).isAlive()) {
                 violations.add("the agent of " + server.name() + " ended by itself");
             }
@@ -391,17 +392,17 @@ public final class FaultScenarioRunner {
         try {
             DatabaseServer finalPrimary = cluster.awaitPrimary(TIMEOUT);
             ids.addAll(client().storedIds(finalPrimary, clients.writers().get(0).first()));
-            for (DatabaseServer server : cluster.databases().servers()) {
+            for (DatabaseServer server : cluster.servers().group().servers()) {
                 awaitSameData(finalPrimary, server);
             }
-        } catch (IOException | IllegalStateException e) {
+        } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
             violations.add("what the members hold in the end can't be seen: " + e.getMessage());
         }
         return ids;
     }
 
     private DataClient client() {
-        return cluster.dataClient();
+        return cluster.servers().dataClient();
     }
 
     private void awaitSameData(DatabaseServer primary, DatabaseServer server) throws IOException {
@@ -432,7 +433,7 @@ public final class FaultScenarioRunner {
 
     /** Copies logs and settings of a round to a directory, with all that is known of it. */
     public static Path saveLogs(TestCluster cluster, Result result, Path directory) throws IOException {
-        TestCluster.saveLogs(cluster.spec().workDir(), directory);
+        WorkDirectories.saveLogs(cluster.spec().workDir(), directory);
         StringBuilder text = new StringBuilder();
         text.append(result.scenario().description())
                 .append('\n')

@@ -254,8 +254,8 @@ public final class FaultScenarios {
                             43,
                             s -> partition(
                                     s,
-                                    s.cluster().siteHosts("north"),
-                                    s.cluster().siteHosts("south")),
+                                    s.cluster().topology().siteHosts("north"),
+                                    s.cluster().topology().siteHosts("south")),
                             s -> EITHER,
                             "north and south don't hear each other for 43 s; west hears both")
                     .hidingReplica()
@@ -283,10 +283,10 @@ public final class FaultScenarios {
                 (cluster, random) -> {
                     String server = cluster.awaitPrimary(TIMEOUT).name();
                     WallClock clock = new WallClock(cluster.spec().workDir().resolve("clock-" + server));
-                    cluster.restartAgent(server, clock.environment());
+                    cluster.agents().restart(server, clock.environment());
                     makePrimary(cluster, server);
                     return new FaultScenario.Fixture(s -> setClock(clock, jumpSeconds), () -> {
-                        cluster.restartAgent(server, List.of());
+                        cluster.agents().restart(server, List.of());
                         awaitRecovered(cluster);
                     });
                 },
@@ -304,16 +304,16 @@ public final class FaultScenarios {
                 CLOCK_SECONDS,
                 (cluster, random) -> {
                     Map<String, WallClock> clocks = new TreeMap<>();
-                    for (String master : cluster.masterNames()) {
+                    for (String master : cluster.masters().names()) {
                         WallClock clock = new WallClock(cluster.spec().workDir().resolve("clock-" + master));
                         clocks.put(master, clock);
-                        cluster.restartMaster(master, clock.environment());
+                        cluster.masters().restart(master, clock.environment());
                     }
                     awaitRecovered(cluster);
                     return new FaultScenario.Fixture(
                             s -> setClock(Objects.requireNonNull(clocks.get(s.leader())), jumpSeconds), () -> {
-                                for (String master : cluster.masterNames()) {
-                                    cluster.restartMaster(master, List.of());
+                                for (String master : cluster.masters().names()) {
+                                    cluster.masters().restart(master, List.of());
                                 }
                                 awaitRecovered(cluster);
                             });
@@ -482,10 +482,10 @@ public final class FaultScenarios {
         FaultScenario.Undo restoreLimit =
                 context.primary() instanceof RedisServer redis ? lowerMaxClients(redis) : () -> {};
         ConnectionHog hog = ConnectionHog.open(
-                context.cluster().dataClient(),
+                context.cluster().servers().dataClient(),
                 context.primary().address(),
                 MAX_CONNECTIONS,
-                context.cluster().clientHost("south"));
+                context.cluster().topology().clientHost("south"));
         return () -> {
             hog.close();
             restoreLimit.undo();

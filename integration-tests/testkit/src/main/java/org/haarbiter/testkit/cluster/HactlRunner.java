@@ -28,8 +28,8 @@ public final class HactlRunner {
     }
 
     private static ProcessBuilder processBuilder(TestCluster cluster, String... arguments) {
-        List<String> command = new ArrayList<>(cluster.clientHost().commandPrefix());
-        command.add(TestCluster.launcher("hactl"));
+        List<String> command = new ArrayList<>(cluster.topology().clientHost().commandPrefix());
+        command.add(Checkout.launcher("hactl"));
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("HA_MASTERS", cluster.api().addresses());

@@ -66,7 +66,7 @@ final class InMemoryGroups implements AutoCloseable {
                                 timing,
                                 0,
                                 stateDir,
-                                cluster.agentListenerAddresses(),
+                                cluster.masters().agentListenerAddresses(),
                                 null,
                                 WatchdogReporter.none()));
             }

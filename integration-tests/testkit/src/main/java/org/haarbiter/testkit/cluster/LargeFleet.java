@@ -88,7 +88,7 @@ public final class LargeFleet implements AutoCloseable {
     public LargeFleet(int groups, int masterCount, Options options) throws IOException, InterruptedException {
         this.groups = groups;
 
-        this.workDir = TestCluster.tempWorkDirectory("ha-arbiter-fleet-");
+        this.workDir = WorkDirectories.createTemporary("ha-arbiter-fleet-");
         this.timing = SettingsReader.file(Files.writeString(workDir.resolve("timing.yaml"), options.settings()))
                 .read(root -> Timing.read(root.section("timing")));
         // Small fleets are to have a snapshot too.

@@ -82,7 +82,7 @@ public final class LoopbackMasters implements AutoCloseable {
                 "m" + number,
                 Host.local(),
                 // At their usual priority they would starve the members, and everything else on a small machine.
-                List.of("env", "HA_ARBITER_NICENESS=0", TestCluster.launcher("ha-master"), "--config", file.toString()),
+                List.of("env", "HA_ARBITER_NICENESS=0", Checkout.launcher("ha-master"), "--config", file.toString()),
                 directory.resolve("log"));
         processes.add(process);
         process.start();

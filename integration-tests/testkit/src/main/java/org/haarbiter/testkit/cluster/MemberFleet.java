@@ -141,8 +141,8 @@ public final class MemberFleet implements AutoCloseable {
 
     /** Lets a server of this site take the members' writes. */
     public void movePrimaryTo(String site) throws IOException {
-        DatabaseServer target = cluster.databases().servers().stream()
-                .filter(server -> cluster.siteOf(server).equals(site))
+        DatabaseServer target = cluster.servers().group().servers().stream()
+                .filter(server -> cluster.servers().siteOf(server).equals(site))
                 .findFirst()
                 .orElseThrow();
         cluster.switchOver(target.name(), "this site is to be lost");
@@ -158,18 +158,18 @@ public final class MemberFleet implements AutoCloseable {
 
     /** Cuts a whole site off from everything else. Only in the layout of sites. */
     public void cutSite(String site) throws IOException {
-        List<VirtualNetwork.Node> lost = cluster.siteHosts(site);
-        hosts(site).forEach(host -> lost.add(cluster.node(host)));
-        List<VirtualNetwork.Node> others = cluster.network().hosts();
+        List<VirtualNetwork.Node> lost = cluster.topology().siteHosts(site);
+        hosts(site).forEach(host -> lost.add(cluster.topology().node(host)));
+        List<VirtualNetwork.Node> others = cluster.topology().network().hosts();
         others.removeAll(lost);
-        cluster.network().partition(lost, others);
+        cluster.topology().network().partition(lost, others);
     }
 
     private ChildProcess newProcess(String name, String command) {
         return new ChildProcess(
                 name,
-                cluster.clientHost(),
-                List.of("env", JAVA_OPTIONS, TestCluster.launcher("member"), "--config", settings.toString(), command),
+                cluster.topology().clientHost(),
+                List.of("env", JAVA_OPTIONS, Checkout.launcher("member"), "--config", settings.toString(), command),
                 workDir.resolve(name + ".log"));
     }
 
@@ -177,13 +177,13 @@ public final class MemberFleet implements AutoCloseable {
         List<? extends DatabaseServer> secondGroup = List.of();
         if (stores != Stores.NONE) {
             // What takes longest to start comes first: whatever runs already takes processor time from it.
-            clusters = cluster.startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);
+            clusters = cluster.servers().startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);
             progress.accept("the search clusters run");
-            RocketMq rocketMq = new RocketMq(workDir.resolve("rocketmq"), cluster.clientHost());
+            RocketMq rocketMq = new RocketMq(workDir.resolve("rocketmq"), cluster.topology().clientHost());
             brokers = rocketMq;
             rocketMq.launch();
             if (stores == Stores.WITH_MARKET) {
-                market = cluster.startClusters(MARKET, 4, 1).get(0);
+                market = cluster.servers().startClusters(MARKET, 4, 1).get(0);
             }
             secondGroup = cluster.addGroup(SECOND_GROUP, 9, TestClusterSpec.Engine.MYSQL)
                     .servers();
@@ -209,7 +209,7 @@ public final class MemberFleet implements AutoCloseable {
         }
         if (clusters.size() == CLUSTERS) {
             clusters.get(0).setWritable(INDEX, ALIAS, true);
-            cluster.startClusterAgents(SEARCH, ALIAS, clusters);
+            cluster.agents().startForClusters(SEARCH, ALIAS, clusters);
         }
         service.start();
         awaitLine(workDir.resolve("member.log"), "member: http://" + SERVICE_ADDRESS);
@@ -272,7 +272,7 @@ public final class MemberFleet implements AutoCloseable {
                 dns: ["%s"]
                 credentials-file: member-credentials.yaml
                 groups:
-                """.formatted(listen, cluster.dns().address());
+                """.formatted(listen, cluster.dns().server().address());
     }
 
     /**
@@ -294,7 +294,7 @@ public final class MemberFleet implements AutoCloseable {
 
     private String derivedStoreSettings() {
         String sentinels =
-                cluster.sentinels().stream().map(item -> "\"" + item + "\"").collect(Collectors.joining(", "));
+                cluster.masters().sentinelAddresses().stream().map(item -> "\"" + item + "\"").collect(Collectors.joining(", "));
         HostPort first = clusters.get(0).address();
         StringBuilder text = new StringBuilder("""
                 site: north
@@ -351,8 +351,8 @@ public final class MemberFleet implements AutoCloseable {
         Path log = workDir.resolve("member-" + shards + ".log");
         ChildProcess process = new ChildProcess(
                 "member-" + shards,
-                cluster.clientHost(),
-                List.of("env", JAVA_OPTIONS, TestCluster.launcher("member"), "--config", file.toString(), "serve"),
+                cluster.topology().clientHost(),
+                List.of("env", JAVA_OPTIONS, Checkout.launcher("member"), "--config", file.toString(), "serve"),
                 log);
         process.start();
         awaitLine(log, "member: http://" + listen);
@@ -441,8 +441,8 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     private CommandOutput run(Path file, String... arguments) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(cluster.clientHost().commandPrefix());
-        command.addAll(List.of("env", JAVA_OPTIONS, TestCluster.launcher("member"), "--config", file.toString()));
+        List<String> command = new ArrayList<>(cluster.topology().clientHost().commandPrefix());
+        command.addAll(List.of("env", JAVA_OPTIONS, Checkout.launcher("member"), "--config", file.toString()));
         command.addAll(List.of(arguments));
         return CommandOutput.run(new ProcessBuilder(command));
     }

@@ -36,7 +36,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
     /** Ends the arena's arbiter, and leaves its servers as Sentinel's users have them. */
     public static void replaceArbiter(TestCluster cluster) throws IOException {
         cluster.stopArbiter();
-        configureForSentinel(cluster.databases().servers());
+        configureForSentinel(cluster.servers().group().servers());
     }
 
     /** Configures servers as Sentinel's users have them. */
@@ -64,8 +64,8 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
             for (int i = 0; i < SENTINELS; i++) {
                 SentinelProcess sentinel = new SentinelProcess(
                         "sentinel-" + downAfterMillis + "-" + (i + 1),
-                        new HostPort(cluster.adminAddress("m1").host(), FIRST_PORT + i),
-                        cluster.clientHost(),
+                        new HostPort(cluster.masters().adminAddress("m1").host(), FIRST_PORT + i),
+                        cluster.topology().clientHost(),
                         cluster.spec().workDir(),
                         List.of(SentinelProcess.MonitoredGroup.of(
                                 TestCluster.GROUP, primary.address(), downAfterMillis)),
@@ -100,7 +100,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
         while (true) {
             Optional<HostPort> primary = agreedPrimary();
             if (primary.isPresent()) {
-                return cluster.databases().serverAt(primary.get());
+                return cluster.servers().group().serverAt(primary.get());
             }
             if (System.nanoTime() - deadline > 0) {
                 throw new IOException(
@@ -119,7 +119,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
         if (primaries.size() != 1) {
             return Optional.empty();
         }
-        RedisServer server = (RedisServer) cluster.databases().serverAt(primaries.get(0));
+        RedisServer server = (RedisServer) cluster.servers().group().serverAt(primaries.get(0));
         try (Jedis root = server.connect(TestAccount.ROOT)) {
             return root.info("replication").contains("role:master") ? Optional.of(primaries.get(0)) : Optional.empty();
         } catch (JedisException e) {
@@ -138,7 +138,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
     @Override
     public WriteWorkload.Target target(FailoverRun.Client client) {
         return switch (client) {
-            case ANY -> cluster.anyMemberTarget();
+            case ANY -> cluster.servers().anyMemberTarget();
             case SENTINEL ->
                 new WriteWorkload.Sentinels(
                         sentinels.stream().map(SentinelProcess::address).toList(), TestCluster.GROUP);

@@ -42,38 +42,38 @@ public final class SiteClients implements AutoCloseable {
     static SiteClients start(TestCluster cluster, long firstId) {
         SiteClients clients = new SiteClients();
         List<DataClient> dataClients = new ArrayList<>();
-        dataClients.add(cluster.dataClient());
+        dataClients.add(cluster.servers().dataClient());
         if (cluster.spec().engine() == TestClusterSpec.Engine.REDIS) {
             dataClients.add(DataClient.redisWithWait(WAIT_REPLICAS, WAIT_MILLIS));
         }
-        long idsPerWriter = IDS_PER_RUN / TestCluster.CLIENT_SITES.size() / dataClients.size();
+        long idsPerWriter = IDS_PER_RUN / TestTopology.CLIENT_SITES.size() / dataClients.size();
         long nextId = firstId;
-        for (String site : TestCluster.CLIENT_SITES) {
+        for (String site : TestTopology.CLIENT_SITES) {
             for (int i = 0; i < dataClients.size(); i++) {
                 clients.writeClients.add(new WriteClient(
                         i == 0 ? site : site + WAIT_SUFFIX,
                         new Writer(nextId, nextId + idsPerWriter),
                         WriteWorkload.start(
-                                cluster.anyMemberTarget(),
+                                cluster.servers().anyMemberTarget(),
                                 WriteWorkload.Config.of(
                                                 CONNECTIONS / dataClients.size(),
                                                 WRITES_PER_SECOND / dataClients.size())
-                                        .withWarmServers(i == 0 ? cluster.addresses() : List.of())
+                                        .withWarmServers(i == 0 ? cluster.servers().addresses() : List.of())
                                         .withFirstId(nextId)
-                                        .withHost(cluster.clientHost(site))
+                                        .withHost(cluster.topology().clientHost(site))
                                         .withClient(dataClients.get(i)))));
                 nextId += idsPerWriter;
             }
         }
-        for (String site : TestCluster.CLIENT_SITES) {
+        for (String site : TestTopology.CLIENT_SITES) {
             clients.readClients.put(
                     site,
                     ReadWorkload.start(
-                            cluster.dnsTarget(),
+                            cluster.dns().writeTarget(),
                             dataClients.get(0),
                             clients.writers(),
                             READS_PER_SECOND,
-                            cluster.clientHost(site)));
+                            cluster.topology().clientHost(site)));
         }
         return clients;
     }
@@ -90,7 +90,7 @@ public final class SiteClients implements AutoCloseable {
 
     /** Waits until each writer has worked for a while. */
     void awaitStarted(Duration timeout) {
-        int writes = PRE_FAULT_SECONDS * WRITES_PER_SECOND * TestCluster.CLIENT_SITES.size() / writeClients.size();
+        int writes = PRE_FAULT_SECONDS * WRITES_PER_SECOND * TestTopology.CLIENT_SITES.size() / writeClients.size();
         workloads().forEach(workload -> workload.awaitAcknowledged(writes, timeout));
     }
 

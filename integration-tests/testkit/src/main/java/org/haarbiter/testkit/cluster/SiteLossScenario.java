@@ -54,7 +54,7 @@ public final class SiteLossScenario {
         try (TestCluster cluster = TestCluster.open(spec);
                 InMemoryGroups shards = new InMemoryGroups(cluster, groups, timing)) {
             awaitAll(cluster, "every group is well and its names are served", groups + 1, SiteLossScenario::isHealthy);
-            cluster.transferLeadership("m1", TIMEOUT);
+            cluster.masters().transferLeadership("m1", TIMEOUT);
             for (InMemoryGroups.Shard shard : shards.all()) {
                 failBack(cluster, shard.name());
             }

@@ -1,0 +1,29 @@
+package org.haarbiter.testkit.cluster;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** Locates files of the source checkout, from any working directory inside it. */
+public final class Checkout {
+
+    private Checkout() {}
+
+    /** The root directory. */
+    public static Path root() {
+        Path directory = Path.of("").toAbsolutePath();
+        while (directory != null
+                && !Files.isExecutable(directory.resolve("scripts").resolve("ha-master"))) {
+            directory = directory.getParent();
+        }
+        if (directory == null) {
+            throw new IllegalStateException(
+                    "scripts/ha-master was not found above " + Path.of("").toAbsolutePath() + ": run this inside the checkout");
+        }
+        return directory;
+    }
+
+    /** The absolute path of the script that starts {@code ha-master}, {@code ha-agent} or {@code hactl}. */
+    public static String launcher(String name) {
+        return root().resolve("scripts").resolve(name).toString();
+    }
+}

@@ -1,0 +1,110 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.BindServer;
+import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.ZoneKey;
+
+/** The DNS of a {@link TestCluster}: a BIND server, which is the zone's primary or a secondary of the masters' embedded DNS servers. */
+public final class TestDns {
+    private static final int PORT = 15_353;
+
+    private final TestClusterSpec spec;
+    private final TestTopology topology;
+    private final ZoneKey key = ZoneKey.random("arbiter");
+    private final Path keyFile;
+    private final BindServer server;
+
+    /** Writes the configuration, but does not start the server. */
+    TestDns(TestClusterSpec spec, TestTopology topology) throws IOException {
+        this.spec = spec;
+        this.topology = topology;
+        this.keyFile = spec.workDir().resolve("zone-key.yaml");
+        WorkDirectories.writeSecret(keyFile, "user: " + key.name() + "\npassword: \"" + key.secret() + "\"\n");
+        Path directory = spec.workDir().resolve("dns");
+        HostPort address = new HostPort(topology.address(topology.dnsHostName(), "127.0.1.53"), PORT);
+        Host host = topology.host(topology.dnsHostName());
+        this.server = spec.embeddedDns()
+                ? BindServer.secondary(directory, address, TestCluster.ZONE, key, embeddedServers(), host)
+                : BindServer.primary(directory, address, TestCluster.ZONE, key, List.of(), host);
+    }
+
+    /** The BIND server. */
+    public BindServer server() {
+        return server;
+    }
+
+    /** The addresses of the masters' embedded DNS servers, in the order of the masters. */
+    public List<HostPort> embeddedServers() {
+        return IntStream.rangeClosed(1, spec.masters())
+                .mapToObj(i -> new HostPort(topology.masterAddress(i), PORT + 10 + i))
+                .toList();
+    }
+
+    /** The group's write name, fully qualified. */
+    public String writeName() {
+        return TestCluster.GROUP + "-rw." + TestCluster.ZONE + ".";
+    }
+
+    /** The group's read name, fully qualified. */
+    public String readName() {
+        return TestCluster.GROUP + "-ro." + TestCluster.ZONE + ".";
+    }
+
+    /** The target for a client that knows only the write name. */
+    public WriteWorkload.DnsName writeTarget() {
+        return new WriteWorkload.DnsName(server.address(), writeName(), TestServers.PORT);
+    }
+
+    /** The provider's keys in the {@code dns} section of a master's configuration, not indented. */
+    String providerConfig(int master) throws IOException {
+        return spec.embeddedDns() ? embeddedConfig(master) : rfc2136Config();
+    }
+
+    private String rfc2136Config() {
+        return """
+                update-server: "%s"
+                authoritative-servers: ["%s"]
+                key-file: %s
+                """.formatted(server.address(), server.address(), keyFile.toAbsolutePath());
+    }
+
+    /** Queries from the loopback network, which tests and masters use, count as near the south. The secondary gets the default answers. */
+    private String embeddedConfig(int master) throws IOException {
+        HostPort secondary = server.address();
+        Path regions = Files.writeString(
+                keyFile.resolveSibling("regions"), "127.0.0.0/8 near # this machine\n10.0.0.0/8 far\n");
+        List<HostPort> servers = new ArrayList<>(embeddedServers());
+        servers.add(secondary);
+        return """
+                provider: embedded
+                authoritative-servers: [%s]
+                name-servers: {ns1: %s}
+                region-sites: {near: [south, north], far: [north, south]}
+                server:
+                  listen: ["%s"]
+                  regions: [near, far]
+                  regions-file: %s
+                  keys: [{key-file: %s}]
+                  zones:
+                    %s: {transfer-keys: [%s], secondaries: [{address: "%s", key: %s}]}
+                """.formatted(
+                        servers.stream().map(address -> "\"" + address + "\"").collect(Collectors.joining(", ")),
+                        secondary.host(),
+                        embeddedServers().get(master - 1),
+                        regions.toAbsolutePath(),
+                        keyFile.toAbsolutePath(),
+                        TestCluster.ZONE,
+                        key.name(),
+                        secondary,
+                        key.name());
+    }
+}

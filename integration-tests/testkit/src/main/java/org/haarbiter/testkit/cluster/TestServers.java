@@ -1,0 +1,255 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.testkit.DataClient;
+import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.ElasticsearchCluster;
+import org.haarbiter.testkit.ElasticsearchNode;
+import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.MessageStream;
+import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.RedisServer;
+import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.VirtualNetwork;
+import org.haarbiter.testkit.WriteWorkload;
+import org.jspecify.annotations.Nullable;
+
+/** The database servers of a {@link TestCluster}: its main group, and any additional groups. Not thread-safe. */
+public final class TestServers {
+    static final int PORT = 13_306;
+
+    private final TestClusterSpec spec;
+    private final TestTopology topology;
+    private final List<AutoCloseable> resources = new ArrayList<>();
+
+    /** Feeds the Elasticsearch clusters. */
+    private final MessageStream stream = new MessageStream();
+
+    private @Nullable ReplicatedGroup<? extends DatabaseServer> group;
+    private @Nullable ReplicatedGroup<SqlServer> sqlGroup;
+    private List<ElasticsearchCluster> clusters = List.of();
+
+    TestServers(TestClusterSpec spec, TestTopology topology) {
+        this.spec = spec;
+        this.topology = topology;
+    }
+
+    /** Everything that has been started, in the order in which to close it. */
+    List<AutoCloseable> resources() {
+        List<AutoCloseable> reversed = new ArrayList<>(resources);
+        Collections.reverse(reversed);
+        return reversed;
+    }
+
+    /** Starts the main group. */
+    void start() throws IOException {
+        List<ServerSpec> servers = new ArrayList<>();
+        for (int i = 1; i <= spec.members(); i++) {
+            String host = topology.serverHosts(i).get(0);
+            HostPort address = new HostPort(topology.address(host, "127.0.1." + i), PORT);
+            servers.add(ServerSpec.of(topology.memberName(i), address, i, spec.workDir())
+                    .withHost(topology.host(host)));
+        }
+        ReplicatedGroup<? extends DatabaseServer> started = switch (spec.engine()) {
+            case MYSQL -> registerSqlGroup(ReplicatedGroup.start(servers, MysqlServer::new));
+            case MARIADB -> registerSqlGroup(ReplicatedGroup.start(servers, MariadbServer::new));
+            case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
+            case ELASTICSEARCH -> startConsumers(ReplicatedGroup.start(servers, this::newElasticsearchCluster));
+        };
+        group = started;
+        resources.add(started);
+        if (spec.engine() == TestClusterSpec.Engine.REDIS) {
+            // A fenced Redis server has no source, so only a running topology can be adopted.
+            started.enableWritesManually();
+        }
+    }
+
+    /** Creates a member's cluster. Each node has its own address, and its own host if the layout has hosts. */
+    private ElasticsearchCluster newElasticsearchCluster(ServerSpec server) {
+        List<ServerSpec> nodes = new ArrayList<>();
+        for (String name : topology.serverHosts(server.serverId())) {
+            String address = topology.address(name, "127.0.1." + (10 * server.serverId() + nodes.size() + 1));
+            nodes.add(ServerSpec.of(
+                            name,
+                            new HostPort(address, PORT),
+                            server.serverId(),
+                            server.workDir().resolve(server.name()))
+                    .withHost(topology.host(name)));
+        }
+        return new ElasticsearchCluster(server.name(), server.workDir().resolve(server.name()), nodes);
+    }
+
+    /**
+     * Sets the clusters up as an operator would without the arbiter: the first is writable, and a stream consumer feeds each. The consumers
+     * run on the DNS server's host, so in the multi-site layout they cannot reach a cluster in a partitioned site.
+     */
+    private ReplicatedGroup<ElasticsearchCluster> startConsumers(ReplicatedGroup<ElasticsearchCluster> started)
+            throws IOException {
+        clusters = started.servers();
+        started.enableWritesManually();
+        for (ElasticsearchCluster cluster : clusters) {
+            stream.startConsumer(cluster, topology.host(topology.dnsHostName()));
+        }
+        resources.add(stream);
+        return started;
+    }
+
+    private ReplicatedGroup<SqlServer> registerSqlGroup(ReplicatedGroup<SqlServer> started) {
+        sqlGroup = started;
+        return started;
+    }
+
+    /**
+     * Starts single-node Elasticsearch clusters without agents or a stream, and waits for their primary shards.
+     *
+     * @param number 1 to 99; determines the clusters' addresses
+     */
+    List<ElasticsearchCluster> startClusters(String name, int number, int count) throws IOException {
+        List<ServerSpec> servers = new ArrayList<>();
+        for (int i = 1; i <= count; i++) {
+            servers.add(extraServerSpec(name + "-" + i, name + "-" + i + "-1", number, i));
+        }
+        ReplicatedGroup<ElasticsearchCluster> started = ReplicatedGroup.start(
+                servers,
+                server -> new ElasticsearchCluster(
+                        server.name(),
+                        server.workDir().resolve(server.name()),
+                        List.of(ServerSpec.of(
+                                        server.name() + "-1",
+                                        server.address(),
+                                        server.serverId(),
+                                        server.workDir().resolve(server.name()))
+                                .withHost(server.host()))));
+        resources.add(started);
+        for (ElasticsearchCluster cluster : started.servers()) {
+            cluster.liftStartFence(TestCluster.START_TIMEOUT);
+        }
+        return started.servers();
+    }
+
+    /**
+     * Starts an additional replicating group without agents, for example for Sentinel to manage.
+     *
+     * @param number 1 to 99; determines the group's addresses
+     */
+    public ReplicatedGroup<? extends DatabaseServer> startUnmanagedGroup(
+            String name, int number, TestClusterSpec.Engine engine) throws IOException {
+        List<ServerSpec> servers = new ArrayList<>();
+        for (int i = 1; i <= TestCluster.EXTRA_GROUP_MEMBERS; i++) {
+            servers.add(extraServerSpec(name + "-" + i, name + "-" + i, number, i));
+        }
+        ReplicatedGroup<? extends DatabaseServer> started = switch (engine) {
+            case MYSQL -> ReplicatedGroup.start(servers, MysqlServer::new);
+            case MARIADB -> ReplicatedGroup.start(servers, MariadbServer::new);
+            case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
+            case ELASTICSEARCH -> throw new IllegalArgumentException("An additional group cannot be of Elasticsearch clusters.");
+        };
+        resources.add(started);
+        if (engine == TestClusterSpec.Engine.REDIS) {
+            started.enableWritesManually();
+        }
+        return started;
+    }
+
+    /** A server of an additional group: on the host of that name, or on its own loopback address. */
+    private ServerSpec extraServerSpec(String server, String host, int number, int member) {
+        String address = topology.address(host, "127.0." + (100 + number) + "." + member);
+        return ServerSpec.of(server, new HostPort(address, PORT), member, spec.workDir())
+                .withHost(topology.host(host));
+    }
+
+    /** The main group, of any engine. */
+    public ReplicatedGroup<? extends DatabaseServer> group() {
+        ReplicatedGroup<? extends DatabaseServer> started = group;
+        if (started == null) {
+            throw new IllegalStateException("The servers have not been started.");
+        }
+        return started;
+    }
+
+    /** The main group. Throws unless its engine is MySQL or MariaDB. */
+    public ReplicatedGroup<SqlServer> sqlGroup() {
+        if (!spec.engine().isSql()) {
+            throw new IllegalStateException(
+                    spec.engine().label() + " is not a SQL engine; use group() instead.");
+        }
+        ReplicatedGroup<SqlServer> started = sqlGroup;
+        if (started == null) {
+            throw new IllegalStateException("The servers have not been started.");
+        }
+        return started;
+    }
+
+    /** A server's position in the main group, from 1. */
+    int number(DatabaseServer server) {
+        return group().servers().indexOf(server) + 1;
+    }
+
+    /** The site of a server of the main group. */
+    public String siteOf(DatabaseServer server) {
+        return topology.siteOfMember(number(server));
+    }
+
+    /** The hosts of a server: one, or those of an Elasticsearch cluster's nodes. */
+    List<VirtualNetwork.Node> hostsOf(DatabaseServer server) {
+        return topology.serverHosts(number(server)).stream().map(topology::node).toList();
+    }
+
+    /** Partitions a server's hosts from all others, or heals that partition. Not in the one-machine layout. */
+    public void setIsolated(String server, boolean isolated) throws IOException {
+        List<VirtualNetwork.Node> hosts = hostsOf(findByName(group().servers(), server));
+        if (isolated && hosts.size() > 1) {
+            List<VirtualNetwork.Node> others = topology.network().hosts();
+            others.removeAll(hosts);
+            topology.network().partition(hosts, others);
+            return;
+        }
+        for (VirtualNetwork.Node host : hosts) {
+            if (isolated) {
+                topology.network().cut(host);
+            } else {
+                topology.network().heal(host);
+            }
+        }
+    }
+
+    static <S extends DatabaseServer> S findByName(List<S> servers, String name) {
+        return servers.stream()
+                .filter(s -> s.name().equals(name))
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException("no server '" + name + "'"));
+    }
+
+    /** The addresses of the main group's servers; for Elasticsearch, of all nodes. */
+    public List<HostPort> addresses() {
+        if (!clusters.isEmpty()) {
+            return clusters.stream()
+                    .flatMap(cluster -> cluster.nodes().stream())
+                    .<HostPort>map(ElasticsearchNode::http)
+                    .toList();
+        }
+        return group().servers().stream()
+                .<HostPort>map(DatabaseServer::address)
+                .toList();
+    }
+
+    /** The target for a client that knows every member. */
+    public WriteWorkload.Target anyMemberTarget() {
+        return new WriteWorkload.AnyMember(addresses());
+    }
+
+    /** The engine's default client, for which the primary's acknowledgement is sufficient. */
+    public DataClient dataClient() {
+        return switch (spec.engine()) {
+            case MYSQL, MARIADB -> DataClient.jdbc();
+            case REDIS -> DataClient.redis();
+            case ELASTICSEARCH -> DataClient.elasticsearch(stream, clusters);
+        };
+    }
+}

@@ -1,0 +1,97 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+
+/** Creates and deletes the directories that hold the configuration, data and logs of test processes. */
+public final class WorkDirectories {
+    private static final long MIN_TMPFS_BYTES = 4L << 30;
+    private static final Duration DELETE_TIMEOUT = Duration.ofSeconds(10);
+
+    private WorkDirectories() {}
+
+    /**
+     * Creates a work directory, on tmpfs if there is enough space. Durable servers that share a disk delay each other, unlike servers on
+     * separate hosts.
+     */
+    public static Path create(String prefix) throws IOException {
+        Path memory = Path.of("/dev/shm");
+        boolean hasSpace =
+                Files.isWritable(memory) && Files.getFileStore(memory).getUsableSpace() > MIN_TMPFS_BYTES;
+        return hasSpace ? Files.createTempDirectory(memory, prefix) : Files.createTempDirectory(prefix);
+    }
+
+    /** Creates a work directory that a shutdown hook deletes. */
+    public static Path createTemporary(String prefix) throws IOException {
+        Path workDir = create(prefix);
+        Runtime.getRuntime()
+                .addShutdownHook(new Thread(() -> deleteWithRetries(workDir), "delete-" + workDir.getFileName()));
+        return workDir;
+    }
+
+    /** Copies the logs, and the configuration files without secrets, to a permanent directory. Returns that directory. */
+    public static Path saveLogs(Path workDir, Path directory) throws IOException {
+        Files.createDirectories(directory);
+        try (Stream<Path> files = Files.walk(workDir, 2)) {
+            for (Path file : files.filter(WorkDirectories::isDiagnosticFile).toList()) {
+                Path copy =
+                        directory.resolve(workDir.relativize(file).toString().replace('/', '-'));
+                Files.copy(file, copy, StandardCopyOption.REPLACE_EXISTING);
+            }
+        }
+        return directory;
+    }
+
+    private static boolean isDiagnosticFile(Path file) {
+        String name = String.valueOf(file.getFileName());
+        return Files.isRegularFile(file)
+                && (name.equals("log")
+                        || name.endsWith(".log")
+                        || name.endsWith(".jsonl")
+                        || name.endsWith(".yaml")
+                        || name.endsWith(".cnf"))
+                && !name.contains("credentials")
+                && !name.contains("zone-key")
+                && !name.contains("replication");
+    }
+
+    /** Retries, because the servers are being killed at the same time and may still write. */
+    private static void deleteWithRetries(Path workDir) {
+        long deadline = System.nanoTime() + DELETE_TIMEOUT.toNanos();
+        while (Files.exists(workDir)) {
+            try {
+                delete(workDir);
+            } catch (IOException | UncheckedIOException e) {
+                if (System.nanoTime() - deadline > 0) {
+                    System.err.println("Cannot delete " + workDir + ": " + e);
+                    return;
+                }
+                LockSupport.parkNanos(20_000_000);
+            }
+        }
+    }
+
+    /** Deletes a directory recursively. */
+    public static void delete(Path workDir) throws IOException {
+        try (Stream<Path> files = Files.walk(workDir)) {
+            for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
+                Files.deleteIfExists(file);
+            }
+        }
+    }
+
+    /** Writes a file that only its owner can read. */
+    static void writeSecret(Path file, String text) throws IOException {
+        Files.deleteIfExists(file);
+        Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        Files.writeString(file, text);
+    }
+}
