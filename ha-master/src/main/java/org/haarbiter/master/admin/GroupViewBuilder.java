@@ -178,7 +178,7 @@ final class GroupViewBuilder {
                         group == null ? 0 : group.desiredAcks(),
                         group == null ? List.of() : List.copyOf(group.peers()),
                         group == null ? "" : guarantees.agentLossProtection(group)),
-                snapshot.fleet().ownerCluster(),
+                snapshot.ownerCluster(),
                 registration(),
                 Views.pauseView(observed.pause(), observed.pauseScope()),
                 group == null ? null : settings(group),
@@ -272,14 +272,14 @@ final class GroupViewBuilder {
         if (group != null) {
             return group.engine();
         }
-        RegisteredGroup registered = snapshot.fleet().registered();
+        RegisteredGroup registered = snapshot.registered();
         return allReports().map(MemberReport::engine).findFirst().orElse(registered == null ? "" : registered.engine());
     }
 
     private Stream<MemberReport> allReports() {
         return Stream.concat(
                 reports.values().stream().map(ReceivedReport::report),
-                snapshot.agents().unattached().values().stream());
+                snapshot.unattached().values().stream());
     }
 
     private String unit() {
@@ -293,7 +293,7 @@ final class GroupViewBuilder {
     }
 
     private @Nullable RegistrationView registration() {
-        RegisteredGroup registered = snapshot.fleet().registered();
+        RegisteredGroup registered = snapshot.registered();
         return registered == null
                 ? null
                 : new RegistrationView(

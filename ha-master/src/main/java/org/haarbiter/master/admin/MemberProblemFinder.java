@@ -65,7 +65,7 @@ final class MemberProblemFinder {
     }
 
     private List<Problem> findWithoutReport(String member, String role) {
-        MemberReport unattached = snapshot.agents().unattached().get(member);
+        MemberReport unattached = snapshot.unattached().get(member);
         // A master that has just started has not had time to receive heartbeats.
         boolean justStarted =
                 snapshot.nowNanos() - snapshot.leadership().listeningSinceNanos() < observed.heartbeatTimeoutNanos();
@@ -81,7 +81,7 @@ final class MemberProblemFinder {
         MemberReport report = lastReport.report();
         boolean fresh = observed.isFresh(member);
         List<Problem> found = new ArrayList<>();
-        MemberReport unattached = snapshot.agents().unattached().get(member);
+        MemberReport unattached = snapshot.unattached().get(member);
         if (!fresh && unattached != null) {
             found.add(escalateIfPrimary(unattachedProblem(unattached), role));
         } else if (!fresh) {

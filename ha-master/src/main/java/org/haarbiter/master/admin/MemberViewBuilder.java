@@ -45,7 +45,7 @@ final class MemberViewBuilder {
         MemberReport report = lastReport.report();
         boolean fresh = observed.isFresh(member);
 
-        MemberReport unattached = snapshot.agents().unattached().get(member);
+        MemberReport unattached = snapshot.unattached().get(member);
         Goal goal = arbiter.goal(name, member);
         return new MemberView(
                 member,
@@ -99,7 +99,7 @@ final class MemberViewBuilder {
     }
 
     private MemberView unreportedMemberView(String member, @Nullable Member recorded, String role) {
-        MemberReport unattached = snapshot.agents().unattached().get(member);
+        MemberReport unattached = snapshot.unattached().get(member);
         return new MemberView(
                 member,
                 recorded != null ? recorded.site() : unattached != null ? unattached.site() : "",

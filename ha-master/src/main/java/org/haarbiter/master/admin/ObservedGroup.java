@@ -72,7 +72,7 @@ final class ObservedGroup {
     /** The members that are recorded or have reported. */
     SortedSet<String> memberNames() {
         TreeSet<String> memberNames = new TreeSet<>(reports.keySet());
-        memberNames.addAll(snapshot.agents().unattached().keySet());
+        memberNames.addAll(snapshot.unattached().keySet());
         if (group != null) {
             memberNames.addAll(group.members().keySet());
         }
@@ -81,7 +81,7 @@ final class ObservedGroup {
 
     @Nullable
     Pause pause() {
-        return group == null ? snapshot.fleet().fleetPause() : snapshot.pause();
+        return group == null ? snapshot.state().fleetPause() : snapshot.pause();
     }
 
     /** The scope of the pause, as the arguments of {@code hactl resume}. */

@@ -17,10 +17,8 @@ import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.CommandValidator;
 import org.haarbiter.master.core.commands.SwitchPlan;
 import org.haarbiter.master.core.observed.EndpointReport;
-import org.haarbiter.master.core.observed.FleetContext;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
-import org.haarbiter.master.core.observed.SwitchActivity;
 import org.haarbiter.master.core.observed.SwitchLimiter;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.CommandOutcome;
@@ -28,7 +26,6 @@ import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
@@ -545,22 +542,19 @@ public final class Arbiter {
         return new GroupSnapshot(
                 name,
                 group,
-                new FleetContext(
-                        state.registeredGroup(name),
-                        group == null ? DnsNameConflicts.forGroup(state, name) : null,
-                        group == null ? state.tombstones().get(name) : null,
-                        state.fleetPause(),
-                        state.sites()),
-                new SwitchActivity(
-                        inPriorityOrder,
-                        // Only needed when site settings may move groups.
-                        state.sites().isEmpty() ? 0 : switchLimiter.otherSwitches(name, nowNanos),
-                        switchLimiter.queuedCount(),
-                        tracker.abortedNanos(),
-                        group == null ? null : liveness.suspectedPartition(group, nowNanos),
-                        group == null ? null : switchLimiter.queuedReason(group, nowNanos)),
+                state,
                 tracker.reports(),
-                tracker.agentReports(nowNanos),
+                tracker.unattachedReports(nowNanos),
+                tracker.activeClusters(nowNanos),
+                tracker.history(),
+                tracker.maxGapNanos(nowNanos),
+                tracker.epochs(),
+                inPriorityOrder,
+                // Only needed when site settings may move groups.
+                state.sites().isEmpty() ? 0 : switchLimiter.otherSwitches(name, nowNanos),
+                switchLimiter.queuedCount(),
+                group == null ? null : switchLimiter.queuedReason(group, nowNanos),
+                group == null ? null : liveness.suspectedPartition(group, nowNanos),
                 tracker.timestamps(nowNanos),
                 liveness.leadership(),
                 timeouts,

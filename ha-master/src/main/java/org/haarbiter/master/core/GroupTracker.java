@@ -13,7 +13,6 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.WindowedMax;
-import org.haarbiter.master.core.observed.AgentReports;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.GroupTimestamps;
@@ -306,14 +305,13 @@ final class GroupTracker {
         return history;
     }
 
-    /** The data derived from heartbeats, other than each member's latest report. */
-    AgentReports agentReports(long nowNanos) {
-        return new AgentReports(
-                unattached.reportsSince(nowNanos - heartbeatTimeoutNanos),
-                activeClusters(nowNanos),
-                history,
-                maxGapNanos(nowNanos),
-                epochs);
+    EpochReports epochs() {
+        return epochs;
+    }
+
+    /** The reports of reachable agents that have not connected to their servers, by member. */
+    SortedMap<String, MemberReport> unattachedReports(long nowNanos) {
+        return unattached.reportsSince(nowNanos - heartbeatTimeoutNanos);
     }
 
     /** Describes the recent report of each node of a clustered member; empty if the member is a single server. */
@@ -322,7 +320,7 @@ final class GroupTracker {
         return aggregator == null ? List.of() : aggregator.describeNodes(nowNanos - heartbeatTimeoutNanos);
     }
 
-    private SortedSet<String> activeClusters(long nowNanos) {
+    SortedSet<String> activeClusters(long nowNanos) {
         TreeSet<String> members = new TreeSet<>();
         clusterAggregators.forEach((member, aggregator) -> {
             if (aggregator.isActive(nowNanos - heartbeatTimeoutNanos)) {
@@ -332,7 +330,7 @@ final class GroupTracker {
         return members;
     }
 
-    private SortedMap<String, Long> maxGapNanos(long nowNanos) {
+    SortedMap<String, Long> maxGapNanos(long nowNanos) {
         TreeMap<String, Long> maxGaps = new TreeMap<>();
         heartbeatGaps.forEach((member, gap) -> {
             long maxGap = gap.max(nowNanos);
@@ -502,10 +500,6 @@ final class GroupTracker {
         return ServingSelector.select(snapshot, mayRejoin, member -> rejoinBackoff.mayMove(member, now));
     }
 
-    long abortedNanos() {
-        return abortedNanos;
-    }
-
     /** The part of this tracker's state that is exposed to the rules. */
     GroupTimestamps timestamps(long nowNanos) {
         Group group = adopted;
@@ -520,6 +514,7 @@ final class GroupTracker {
                 group != null && group.commitsWait() ? nowNanos : semiSyncUntilNanos,
                 overridesSinceNanos,
                 phaseSinceNanos,
+                abortedNanos,
                 dnsEpoch,
                 dnsMicros,
                 removedNames,

@@ -118,7 +118,7 @@ public final class CommandValidator {
         }
         Group group = snapshot.group();
         Pause existing = group == null
-                ? snapshot.fleet().fleetPause()
+                ? snapshot.state().fleetPause()
                 : group.maintenance().pause();
         String subject = group == null ? "the fleet" : "group '" + group.name() + "'";
         return existing == null
@@ -220,7 +220,7 @@ public final class CommandValidator {
                                 snapshot.timestampMillis())),
                         "group '" + name + "' will be adopted, " + policy.describe(kind) + ", once the agents of "
                                 + RegisteredGroup.describe(members) + " report"
-                                + (snapshot.fleet().registered() == null
+                                + (snapshot.registered() == null
                                         ? ""
                                         : " (replaces the earlier registration)"));
     }
@@ -239,10 +239,10 @@ public final class CommandValidator {
                                     name, group.epoch(), command.actor(), command.reason(), snapshot.timestampMillis()),
                             "group '" + name + "' is deleted; its DNS records will be removed");
         }
-        if (!snapshot.fleet().ownerCluster().isEmpty()) {
+        if (!snapshot.ownerCluster().isEmpty()) {
             return MoveCommands.delete(snapshot, command);
         }
-        return snapshot.fleet().registered() == null
+        return snapshot.registered() == null
                 ? CommandOutcome.rejected(
                         "group '" + name
                                 + "' is not adopted and is listed only because its agents report it; it expires ten minutes after the last agent stops")
@@ -268,7 +268,7 @@ public final class CommandValidator {
         }
         return members.stream()
                         .allMatch(member -> snapshot.isUnreachable(member)
-                                && !snapshot.agents().activeClusters().contains(member))
+                                && !snapshot.activeClusters().contains(member))
                 ? null
                 : "it is not known yet whether its agents have stopped (retry in a few seconds)";
     }

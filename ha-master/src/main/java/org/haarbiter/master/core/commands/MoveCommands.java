@@ -65,7 +65,7 @@ final class MoveCommands {
     }
 
     static CommandOutcome takeOver(GroupSnapshot snapshot, AdminCommand.TakeOverGroup command) {
-        if (snapshot.fleet().ownerCluster().isEmpty() || snapshot.fleet().registered() == null) {
+        if (snapshot.ownerCluster().isEmpty() || snapshot.registered() == null) {
             return CommandOutcome.rejected(
                     "group '" + snapshot.name() + "' is not reserved for a move to this arbiter cluster");
         }
@@ -77,7 +77,7 @@ final class MoveCommands {
                 "",
                 newestEpoch(snapshot),
                 command,
-                "is taken over from cluster " + snapshot.fleet().ownerCluster());
+                "is taken over from cluster " + snapshot.ownerCluster());
     }
 
     /**
@@ -85,12 +85,12 @@ final class MoveCommands {
      * stop reporting here.
      */
     static CommandOutcome delete(GroupSnapshot snapshot, AdminCommand command) {
-        if (snapshot.fleet().registered() != null) {
+        if (snapshot.registered() != null) {
             return CommandOutcome.accepted(
                     new MemberEntries.GroupDeleted(
                             snapshot.name(), 0, command.actor(), command.reason(), snapshot.timestampMillis()),
                     "the move of group '" + snapshot.name() + "' is cancelled: it remains managed by cluster "
-                            + snapshot.fleet().ownerCluster());
+                            + snapshot.ownerCluster());
         }
         String stillActive = CommandValidator.whyStillActive(
                 snapshot, new TreeSet<>(snapshot.reports().keySet()));

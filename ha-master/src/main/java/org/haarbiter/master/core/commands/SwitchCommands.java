@@ -178,7 +178,7 @@ final class SwitchCommands {
         boolean switching = !(group.phase() instanceof Phase.Steady);
         if (command.member().equals(group.primary())
                 && !switching
-                && snapshot.agents().epochs().isConfirmed(group)) {
+                && snapshot.epochs().isConfirmed(group)) {
             return CommandOutcome.rejected(
                     command.member() + " is already the primary of group '" + group.name() + "'");
         }
@@ -216,7 +216,7 @@ final class SwitchCommands {
         }
         String staleReason = AdoptionRule.staleReason(snapshot, target);
         boolean hasStamps =
-                EpochReports.newest(snapshot.agents().epochs().stamps()).epoch() > 0;
+                EpochReports.newest(snapshot.epochs().stamps()).epoch() > 0;
         String otherWriter = hasStamps ? LogRecovery.otherWriter(snapshot, target) : null;
         if (otherWriter != null) {
             return CommandOutcome.rejected(
@@ -340,7 +340,7 @@ final class SwitchCommands {
                     ? CommandOutcome.accepted(preparation.asDrill(), switchover.message())
                     : switchover;
         }
-        String queuedReason = snapshot.switches().queuedReason();
+        String queuedReason = snapshot.queuedReason();
         String blocker = queuedReason != null
                 ? "it would be queued: " + queuedReason
                 : Readiness.of(snapshot).firstBlocker();

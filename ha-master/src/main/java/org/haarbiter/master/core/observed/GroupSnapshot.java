@@ -8,14 +8,19 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.ConsecutiveFailovers;
+import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.SiteState;
 import org.jspecify.annotations.Nullable;
 
@@ -24,10 +29,19 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the group's name
  * @param group the group's replicated state; null until it is adopted
- * @param fleet the replicated state outside the group
- * @param switches the state of other groups' switches
+ * @param state the replicated state of the whole fleet
  * @param reports the latest report of each member, by name
- * @param agents other data derived from heartbeats
+ * @param unattached the reports of reachable agents that have not connected to their servers since they started, by
+ *     member
+ * @param activeClusters the members for which a node's agent recently reported that the cluster is active
+ * @param positions the positions that the group's primaries have reported
+ * @param maxGapNanos the longest gap between heartbeats of each live member whose heartbeats were recently late
+ * @param epochs the stamps that the agents have reported
+ * @param inPriorityOrder whether groups are being evaluated in priority order, so that this group may take a free slot
+ * @param otherSwitches the number of other groups in a switchover or failover
+ * @param queuedSwitches the number of groups waiting for a slot
+ * @param queuedReason the reason why a switch must wait for other groups' switches; null if it need not
+ * @param suspectedPartition the reason why failover from the unreachable primary must wait; null if it may proceed
  * @param timestamps the times of the group's events, as observed by this master
  * @param leadership since when this master has been the leader and has been receiving heartbeats
  * @param timeouts the timeouts that the rules use
@@ -37,10 +51,18 @@ import org.jspecify.annotations.Nullable;
 public record GroupSnapshot(
         String name,
         @Nullable Group group,
-        FleetContext fleet,
-        SwitchActivity switches,
+        ClusterState state,
         SortedMap<String, ReceivedReport> reports,
-        AgentReports agents,
+        SortedMap<String, MemberReport> unattached,
+        SortedSet<String> activeClusters,
+        PositionHistory positions,
+        SortedMap<String, Long> maxGapNanos,
+        EpochReports epochs,
+        boolean inPriorityOrder,
+        int otherSwitches,
+        int queuedSwitches,
+        @Nullable String queuedReason,
+        @Nullable String suspectedPartition,
         GroupTimestamps timestamps,
         Leadership leadership,
         Timeouts timeouts,
@@ -65,9 +87,30 @@ public record GroupSnapshot(
      */
     private static final long ATTACHING_NANOS = Timeouts.nanos(200);
 
+    /** An operator's registration of the group; null if there is none or the group is adopted. */
+    public @Nullable RegisteredGroup registered() {
+        return state.registeredGroup(name);
+    }
+
+    /** The reason why a database group cannot have this name; null if it can. */
+    public @Nullable String nameConflict() {
+        return group == null ? DnsNameConflicts.forGroup(state, name) : null;
+    }
+
+    /** The tombstone of a group of this name that was deleted or is owned by another arbiter cluster; null if none. */
+    public @Nullable GroupTombstone tombstone() {
+        return group == null ? state.tombstones().get(name) : null;
+    }
+
+    /** The other arbiter cluster that owns the group; empty if there is none. */
+    public String ownerCluster() {
+        GroupTombstone tombstone = tombstone();
+        return tombstone == null ? "" : tombstone.ownerCluster();
+    }
+
     /** True if members in this site are promoted only when there is no other candidate. */
     public boolean isAvoided(String site) {
-        SiteState siteState = fleet.sites().get(site);
+        SiteState siteState = state.sites().get(site);
         return siteState != null && siteState.isAvoided();
     }
 
@@ -77,8 +120,8 @@ public record GroupSnapshot(
         if (current.maintenance().pause() != null) {
             return current.maintenance().pause();
         }
-        SiteState site = fleet.sites().get(current.primaryMember().site());
-        return site != null && site.pause() != null ? site.pause() : fleet.fleetPause();
+        SiteState site = state.sites().get(current.primaryMember().site());
+        return site != null && site.pause() != null ? site.pause() : state.fleetPause();
     }
 
     /** The scope of {@link #pause}, as an argument for hactl. */
@@ -88,7 +131,7 @@ public record GroupSnapshot(
             return current.name();
         }
         String site = current.primaryMember().site();
-        SiteState siteState = fleet.sites().get(site);
+        SiteState siteState = state.sites().get(site);
         return siteState != null && siteState.pause() != null ? "--site " + site : "--fleet";
     }
 
@@ -99,21 +142,23 @@ public record GroupSnapshot(
 
     /** The policy that the group gets if it is adopted with this position kind. */
     public Policy policyOnAdoption(PositionKind kind) {
-        return fleet.registered() != null && fleet.registered().positionKind() == kind
-                ? fleet.registered().policy()
+        RegisteredGroup registered = registered();
+        return registered != null && registered.positionKind() == kind
+                ? registered.policy()
                 : timeouts.policies().of(kind);
     }
 
     /** The registered addresses for which no agent currently reports; empty if the group is not registered. */
     public SortedSet<HostPort> pendingMembers() {
+        RegisteredGroup registered = registered();
         TreeSet<HostPort> pendingMembers = new TreeSet<>(
-                fleet.registered() == null ? List.of() : fleet.registered().members());
+                registered == null ? List.of() : registered.members());
         for (ReceivedReport lastReport : reports.values()) {
             if (isFresh(lastReport.report().member())) {
                 pendingMembers.remove(lastReport.report().address());
             }
         }
-        agents.unattached().values().forEach(report -> pendingMembers.remove(report.address()));
+        unattached.values().forEach(report -> pendingMembers.remove(report.address()));
         return pendingMembers;
     }
 
@@ -153,7 +198,7 @@ public record GroupSnapshot(
     public long heartbeatTimeoutNanos(String member) {
         long defaultNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
         return Math.max(
-                defaultNanos, 2 * Math.min(defaultNanos, agents.maxGapNanos().getOrDefault(member, 0L)));
+                defaultNanos, 2 * Math.min(defaultNanos, maxGapNanos.getOrDefault(member, 0L)));
     }
 
     public long nanosSinceHeartbeat(String member) {
@@ -183,9 +228,9 @@ public record GroupSnapshot(
     }
 
     /** True if the member is fresh and in this state. */
-    public boolean isInState(ServerState state, String member) {
+    public boolean isInState(ServerState expected, String member) {
         ReceivedReport lastReport = reports.get(member);
-        return lastReport != null && isFresh(member) && lastReport.report().state() == state;
+        return lastReport != null && isFresh(member) && lastReport.report().state() == expected;
     }
 
     /** The time by which the latest lease that the member can hold has certainly expired, on this master's clock. */
@@ -227,7 +272,7 @@ public record GroupSnapshot(
                 && node.elected()
                 && isFresh(member)
                 && !lastReport.report().writable();
-        return agents.activeClusters().contains(member) && !fenced;
+        return activeClusters.contains(member) && !fenced;
     }
 
     /**
@@ -286,12 +331,12 @@ public record GroupSnapshot(
      */
     public @Nullable String lagLimitViolation(ReceivedReport candidate) {
         Policy policy = adopted().policy();
-        Position newest = agents.history().newest();
+        Position newest = positions.newest();
         String member = candidate.report().member();
         if (newest == null) {
             return "the lag of " + member + " is unknown: this master has received no report from a writable primary";
         }
-        long caughtUpNanos = agents.history().caughtUpNanos(candidate.received());
+        long caughtUpNanos = positions.caughtUpNanos(candidate.received());
         if (policy.maxLagMillis() > 0
                 && (caughtUpNanos == Long.MIN_VALUE
                         || lastPossibleWriteNanos() - caughtUpNanos > Timeouts.nanos(policy.maxLagMillis()))) {
@@ -405,21 +450,21 @@ public record GroupSnapshot(
 
     /** The remaining cooldown before the next automatic failover, in ms; 0 if there is none. */
     public long cooldownRemainingMillis() {
-        ConsecutiveFailovers streak = adopted().history().consecutiveFailovers();
-        long cooldownMillis = timeouts.cooldown().durationMillis(streak.count());
+        ConsecutiveFailovers failovers = adopted().history().consecutiveFailovers();
+        long cooldownMillis = timeouts.cooldown().durationMillis(failovers.count());
         // Use both clocks: a wall clock that was set back would prolong the cooldown, but a restarted master has no
         // other.
         long remaining = Math.min(
-                streak.lastAtMillis() + cooldownMillis - timestampMillis, cooldownMillis - phaseNanos() / 1_000_000);
+                failovers.lastAtMillis() + cooldownMillis - timestampMillis, cooldownMillis - phaseNanos() / 1_000_000);
         return Math.max(0, remaining);
     }
 
     /** The consecutive failover count that an automatic failover would have now. */
     public int nextFailoverCount() {
-        ConsecutiveFailovers streak = adopted().history().consecutiveFailovers();
-        boolean streakExpired =
-                timestampMillis - streak.lastAtMillis() > timeouts.cooldown().resetAfterMillis();
-        return streakExpired ? 1 : streak.count() + 1;
+        ConsecutiveFailovers failovers = adopted().history().consecutiveFailovers();
+        boolean countExpired =
+                timestampMillis - failovers.lastAtMillis() > timeouts.cooldown().resetAfterMillis();
+        return countExpired ? 1 : failovers.count() + 1;
     }
 
     /** The replicas that are reachable and running, and so could be sealed now. */
@@ -478,7 +523,7 @@ public record GroupSnapshot(
      */
     public long firstWritesDeadlineNanos() {
         boolean asynchronous = adopted().positionKind().maxRequiredAcks() == 0;
-        return switches.queued() > 0 || adopted().isAtFirstEpoch()
+        return queuedSwitches > 0 || adopted().isAtFirstEpoch()
                 ? Long.MIN_VALUE
                 : writableSinceNanos() + (asynchronous ? FIRST_WRITES_ASYNC_NANOS : FIRST_WRITES_NANOS);
     }

@@ -47,10 +47,10 @@ public final class AdoptionRule {
 
     /** The message that blocks adoption if another arbiter cluster owns the group; otherwise null. */
     public static @Nullable String foreignOwnerReason(GroupSnapshot snapshot) {
-        return snapshot.fleet().ownerCluster().isEmpty()
+        return snapshot.ownerCluster().isEmpty()
                 ? null
-                : "not adopted: it is managed by cluster " + snapshot.fleet().ownerCluster() + " ("
-                        + (snapshot.fleet().registered() == null
+                : "not adopted: it is managed by cluster " + snapshot.ownerCluster() + " ("
+                        + (snapshot.registered() == null
                                 ? "remove these masters from its agents' settings"
                                 : "to continue its move here: hactl group move " + snapshot.name()
                                         + " --to CLUSTER --reason ...")
@@ -75,18 +75,18 @@ public final class AdoptionRule {
 
     /** The verdict on an unadopted group, ignoring ownership by another arbiter cluster. */
     public static Verdict checkUnowned(GroupSnapshot snapshot) {
-        if (snapshot.fleet().nameConflict() != null) {
-            return new Block(snapshot.fleet().nameConflict());
+        if (snapshot.nameConflict() != null) {
+            return new Block(snapshot.nameConflict());
         }
         Block unsupported = unsupportedMember(snapshot);
         if (unsupported != null) {
             return unsupported;
         }
         List<ReceivedReport> members = List.copyOf(snapshot.reports().values());
-        if (!snapshot.agents().unattached().isEmpty()) {
+        if (!snapshot.unattached().isEmpty()) {
             return new Block(unattachedMessage(snapshot));
         }
-        GroupTombstone tombstone = snapshot.fleet().tombstone();
+        GroupTombstone tombstone = snapshot.tombstone();
         for (ReceivedReport lastReport : members) {
             if (lastReport.report().acceptedEpoch() > (tombstone == null ? 0 : tombstone.epoch())) {
                 return new Block(
@@ -200,7 +200,7 @@ public final class AdoptionRule {
 
     private static Remedy namePrimaryRemedy(GroupSnapshot snapshot) {
         String primary =
-                EpochReports.newest(snapshot.agents().epochs().stamps()).primary();
+                EpochReports.newest(snapshot.epochs().stamps()).primary();
         if (primary.isEmpty()) {
             return Remedy.manualAdoption(snapshot, "", "To name the primary");
         }
@@ -213,9 +213,9 @@ public final class AdoptionRule {
      */
     public static @Nullable String staleReason(GroupSnapshot snapshot, ReceivedReport member) {
         Group group = snapshot.group();
-        EpochReports epochs = snapshot.agents().epochs();
+        EpochReports epochs = snapshot.epochs();
         EpochStamp newest = EpochReports.newest(group == null ? epochs.stamps() : epochs.unknownTo(group));
-        GroupTombstone tombstone = snapshot.fleet().tombstone();
+        GroupTombstone tombstone = snapshot.tombstone();
         String name = member.report().member();
         return member.report().writable()
                         || newest.epoch() <= (tombstone == null ? 0 : tombstone.epoch())
@@ -229,7 +229,7 @@ public final class AdoptionRule {
      * because an unseen server may be its primary.
      */
     private static String unattachedMessage(GroupSnapshot snapshot) {
-        List<String> names = List.copyOf(snapshot.agents().unattached().keySet());
+        List<String> names = List.copyOf(snapshot.unattached().keySet());
         return names.size() == 1
                 ? "not adopted: the agent of " + names.get(0) + " has not connected to its server yet"
                 : "not adopted: the agents of " + String.join(", ", names) + " have not connected to their servers yet";
@@ -240,7 +240,7 @@ public final class AdoptionRule {
      * registered.
      */
     public static @Nullable String registrationMismatch(GroupSnapshot snapshot) {
-        RegisteredGroup registered = snapshot.fleet().registered();
+        RegisteredGroup registered = snapshot.registered();
         if (registered == null) {
             return null;
         }
@@ -273,7 +273,7 @@ public final class AdoptionRule {
         long primaryGroupId = primary.peerLeaseStatus().stamp().groupId();
         return primaryGroupId != 0
                 ? primaryGroupId
-                : EpochReports.newest(snapshot.agents().epochs().stamps()).groupId();
+                : EpochReports.newest(snapshot.epochs().stamps()).groupId();
     }
 
     public static Fire adopt(
@@ -341,7 +341,7 @@ public final class AdoptionRule {
                         acceptDataLoss,
                         members,
                         outdated == null ? 0 : outdated.epoch(),
-                        EpochReports.newest(snapshot.agents().epochs().stamps()).epoch(),
+                        EpochReports.newest(snapshot.epochs().stamps()).epoch(),
                         groupId(snapshot, primary),
                         actor,
                         evidence,

@@ -122,7 +122,7 @@ final class CatchUpRules {
     private static boolean hasCaughtUp(GroupSnapshot snapshot, String repointedReplica) {
         ReceivedReport lastReport = snapshot.reportOf(repointedReplica);
         return lastReport != null
-                && snapshot.agents().history().caughtUpNanos(lastReport.received())
+                && snapshot.positions().caughtUpNanos(lastReport.received())
                         >= lastReport.since().sourceNanos();
     }
 

@@ -39,7 +39,7 @@ public final class EvacuationRules {
 
     /** True if the group should leave a site or fail back to one, whether or not it can now. */
     public static boolean isMoveDesired(GroupSnapshot snapshot) {
-        for (Map.Entry<String, SiteState> entry : snapshot.fleet().sites().entrySet()) {
+        for (Map.Entry<String, SiteState> entry : snapshot.state().sites().entrySet()) {
             Evacuation evacuation = entry.getValue().evacuation();
             if (evacuation != null
                     && (mustEvacuate(snapshot, entry.getKey(), evacuation)
@@ -98,7 +98,7 @@ public final class EvacuationRules {
 
     static Verdict checkEvacuate(GroupSnapshot snapshot) {
         String site = snapshot.adopted().primaryMember().site();
-        SiteState siteState = snapshot.fleet().sites().get(site);
+        SiteState siteState = snapshot.state().sites().get(site);
         Evacuation evacuation = siteState == null ? null : siteState.evacuation();
         if (evacuation == null || !evacuation.stage().avoidsSite()) {
             return new Skip("its primary is not in an evacuated site");
@@ -110,7 +110,7 @@ public final class EvacuationRules {
     }
 
     static Verdict checkFailback(GroupSnapshot snapshot) {
-        for (Map.Entry<String, SiteState> entry : snapshot.fleet().sites().entrySet()) {
+        for (Map.Entry<String, SiteState> entry : snapshot.state().sites().entrySet()) {
             Evacuation evacuation = entry.getValue().evacuation();
             String formerPrimary =
                     evacuation == null ? null : evacuation.movedGroups().get(snapshot.name());
@@ -136,13 +136,13 @@ public final class EvacuationRules {
         }
         long retryNanos = Timeouts.nanos(
                 (long) RETRY_DRAIN_TIMEOUTS * snapshot.timeouts().waits().drainTimeoutMillis());
-        if (snapshot.switches().abortedNanos() != Long.MIN_VALUE
-                && snapshot.nowNanos() - snapshot.switches().abortedNanos() < retryNanos) {
+        if (snapshot.timestamps().abortedNanos() != Long.MIN_VALUE
+                && snapshot.nowNanos() - snapshot.timestamps().abortedNanos() < retryNanos) {
             return new Skip(message + "; a switchover was just aborted and will be retried "
                     + retryNanos / 1_000_000_000 + " s after that");
         }
-        if (!snapshot.switches().inPriorityOrder() || snapshot.switches().inProgress() >= evacuation.parallelism()) {
-            return new Skip(message + "; queued: " + snapshot.switches().inProgress()
+        if (!snapshot.inPriorityOrder() || snapshot.otherSwitches() >= evacuation.parallelism()) {
+            return new Skip(message + "; queued: " + snapshot.otherSwitches()
                     + " other groups are switching, and the limit is " + evacuation.parallelism());
         }
         return new Fire(SwitchoverInitiator.preparation(snapshot, move.target(), "rule " + rule, message), message);

@@ -18,7 +18,7 @@ final class FailoverInitiator {
         String primary = snapshot.adopted().primary();
         ReceivedReport lastReport = snapshot.reportOf(primary);
         if (snapshot.isUnreachable(primary)
-                && !snapshot.agents().activeClusters().contains(primary)) {
+                && !snapshot.activeClusters().contains(primary)) {
             return "no heartbeat for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms";
         }
         if (lastReport == null) {
@@ -49,7 +49,7 @@ final class FailoverInitiator {
     }
 
     static Verdict startOrQueue(GroupSnapshot snapshot, Trigger trigger, String cause) {
-        String queuedReason = snapshot.switches().queuedReason();
+        String queuedReason = snapshot.queuedReason();
         return queuedReason == null
                 ? start(snapshot, trigger, cause, null)
                 : new Block(cause + "; queued: " + queuedReason, true, Long.MAX_VALUE);

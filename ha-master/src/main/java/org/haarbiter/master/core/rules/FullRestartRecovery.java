@@ -306,7 +306,7 @@ final class FullRestartRecovery {
         // Among members with unknown loss, one that is still on the group's history has kept running. Prefer the latest
         // part of that history.
         List<ReceivedReport> onCurrentHistory = LosslessProof.onCurrentHistory(snapshot, tied);
-        Position newest = snapshot.agents().history().newest();
+        Position newest = snapshot.positions().newest();
         List<ReceivedReport> latest = newest == null
                 ? List.of()
                 : onCurrentHistory.stream()

@@ -307,7 +307,7 @@ public final class GoalPlanner {
                         member,
                         primary,
                         snapshot.reports(),
-                        snapshot.agents().history(),
+                        snapshot.positions(),
                         snapshot.timeouts());
     }
 

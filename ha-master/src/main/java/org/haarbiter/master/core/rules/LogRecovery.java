@@ -28,13 +28,13 @@ public final class LogRecovery {
     /** True if an agent of the adopted group reports a decision that is missing from the log. */
     public static boolean isOutdated(GroupSnapshot snapshot) {
         Group group = snapshot.group();
-        return group != null && !snapshot.agents().epochs().unknownTo(group).isEmpty();
+        return group != null && !snapshot.epochs().unknownTo(group).isEmpty();
     }
 
     /** {@link Rule#LOG_OUTDATED}. */
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
-        EpochReports epochs = snapshot.agents().epochs();
+        EpochReports epochs = snapshot.epochs();
         SortedMap<String, EpochStamp> unknown = epochs.unknownTo(group);
         if (unknown.isEmpty()) {
             return epochs.isConfirmed(group)
@@ -81,7 +81,7 @@ public final class LogRecovery {
     }
 
     private static Block blockUnconfirmed(GroupSnapshot snapshot, Group group) {
-        SortedMap<String, EpochStamp> stamps = snapshot.agents().epochs().stamps();
+        SortedMap<String, EpochStamp> stamps = snapshot.epochs().stamps();
         List<String> missing = group.members().keySet().stream()
                 .filter(member -> !stamps.containsKey(member))
                 .toList();
@@ -100,7 +100,7 @@ public final class LogRecovery {
     /** Why it is not proved that the primary of the newest unknown stamp has all data and is the only writer; null if it is. */
     private static @Nullable String proofGap(GroupSnapshot snapshot, ReceivedReport primary, EpochStamp newest) {
         Group group = snapshot.adopted();
-        EpochReports epochs = snapshot.agents().epochs();
+        EpochReports epochs = snapshot.epochs();
         String name = newest.primary();
         if (!snapshot.isInState(ServerState.RUNNING, name) || primary.report().rebuilding()) {
             return name + " is not running with complete data";

@@ -95,7 +95,7 @@ final class LosslessProof {
                         || wasRestarted(group, primary)
                         || primary.received().isEmpty()
                         || primary.missedMark() != null
-                ? snapshot.agents().history().newest()
+                ? snapshot.positions().newest()
                 : primary.received();
         return lastPosition == null ? null : group.committedPart(lastPosition);
     }
@@ -315,7 +315,7 @@ final class LosslessProof {
     static List<ReceivedReport> onCurrentHistory(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         Position floor = group.floorPosition();
-        Position newest = snapshot.agents().history().newest();
+        Position newest = snapshot.positions().newest();
         List<ReceivedReport> onCurrentHistory = sealed.stream()
                 .filter(r ->
                         shareHistory(floor, r.received()) || (newest != null && shareHistory(newest, r.received())))

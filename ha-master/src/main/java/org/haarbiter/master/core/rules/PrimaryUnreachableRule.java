@@ -19,7 +19,7 @@ final class PrimaryUnreachableRule {
         if (!snapshot.isUnreachable(primary)) {
             return new Skip(primary + " is reachable");
         }
-        MemberReport unattached = snapshot.agents().unattached().get(primary);
+        MemberReport unattached = snapshot.unattached().get(primary);
         String cause =
                 "no heartbeat from " + primary + " for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms"
                         + (unattached == null
@@ -31,15 +31,15 @@ final class PrimaryUnreachableRule {
                     cause + "; but its agent is running and writes continue on a lease from its peers, including "
                             + grantingPeer + ": " + primary + " is partitioned from the masters");
         }
-        if (snapshot.agents().activeClusters().contains(primary)) {
+        if (snapshot.activeClusters().contains(primary)) {
             // Only the agent of the elected node would fence the cluster.
             return new Block(
                     cause + "; but the agents of other nodes report the cluster as active, so only the agent of"
                             + " its elected node is down or partitioned, and the cluster may be accepting writes (start that agent, or"
                             + " stop its node)");
         }
-        if (snapshot.switches().suspectedPartition() != null) {
-            return new Block(cause + "; but " + snapshot.switches().suspectedPartition());
+        if (snapshot.suspectedPartition() != null) {
+            return new Block(cause + "; but " + snapshot.suspectedPartition());
         }
         for (Member replica : snapshot.reachableReplicas()) {
             ReceivedReport lastReport = snapshot.reports().get(replica.name());

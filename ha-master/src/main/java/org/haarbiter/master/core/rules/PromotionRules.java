@@ -49,10 +49,10 @@ final class PromotionRules {
             return new Block(unleasedWriter);
         }
         if (failureReason != null
-                && snapshot.switches().suspectedPartition() != null
+                && snapshot.suspectedPartition() != null
                 && snapshot.isUnreachable(group.primary())) {
             return new Block("candidate " + group.primary() + " is unreachable; but "
-                    + snapshot.switches().suspectedPartition());
+                    + snapshot.suspectedPartition());
         }
         return failureReason == null
                 ? StalledPromotion.check(snapshot)

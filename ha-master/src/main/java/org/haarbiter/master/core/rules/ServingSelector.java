@@ -98,11 +98,11 @@ public final class ServingSelector {
      * the rest.
      */
     private static long caughtUpNanos(GroupSnapshot snapshot, ReceivedReport lastReport) {
-        if (snapshot.agents().history().newest() == null
+        if (snapshot.positions().newest() == null
                 || snapshot.adopted().positionKind().streamed()) {
             return lastReport.isReplicating() ? snapshot.nowNanos() : Long.MIN_VALUE;
         }
-        return snapshot.agents().history().caughtUpNanos(lastReport.applied());
+        return snapshot.positions().caughtUpNanos(lastReport.applied());
     }
 
     private static boolean isWithin(GroupSnapshot snapshot, long caughtUpNanos, int maxMillis) {
