@@ -426,27 +426,27 @@ final class Reconciler {
     }
 
     private void onStepSucceeded(Step step, boolean exited, long nowNanos) {
-        if (step instanceof Step.Promote promote) {
-            if (!exited) {
-                promotedNanos = nowNanos;
-                onWritesEnabled(promote.epoch(), promote.request().requiredAcks(), nowNanos);
+        switch (step.kind()) {
+            case PROMOTE -> {
+                if (!exited) {
+                    promotedNanos = nowNanos;
+                    onWritesEnabled(step.epoch(), ((Step.Promote) step).request().requiredAcks(), nowNanos);
+                }
             }
-        } else if (step instanceof Step.SetRequiredAcks setAcks) {
-            acks.recordRequiredAcks(setAcks.requiredAcks(), nowNanos);
-        } else if (step instanceof Step.Follow) {
-            lastFollow = step;
-        } else if (step instanceof Step.Rebuild) {
-            rebuilt = true;
-        } else if (step instanceof Step.FinishPromotion) {
-            state = state.afterPromotionFinished(step.epoch());
-        } else if (step instanceof Step.Fence) {
-            state = state.afterFence(runningStep instanceof Step.Promote);
-            awaitConfirmation(step, nowNanos);
-        } else if (step instanceof Step.Drain) {
-            state = state.afterWritesDisabled();
-            awaitConfirmation(step, nowNanos);
-        } else if (step instanceof Step.Seal) {
-            awaitConfirmation(step, nowNanos);
+            case SET_REQUIRED_ACKS -> acks.recordRequiredAcks(((Step.SetRequiredAcks) step).requiredAcks(), nowNanos);
+            case FOLLOW -> lastFollow = step;
+            case REBUILD -> rebuilt = true;
+            case FINISH_PROMOTION -> state = state.afterPromotionFinished(step.epoch());
+            case FENCE -> {
+                state = state.afterFence(runningStep instanceof Step.Promote);
+                awaitConfirmation(step, nowNanos);
+            }
+            case DRAIN -> {
+                state = state.afterWritesDisabled();
+                awaitConfirmation(step, nowNanos);
+            }
+            case SEAL -> awaitConfirmation(step, nowNanos);
+            case KILL, DISCONNECT_CLIENTS -> {}
         }
     }
 

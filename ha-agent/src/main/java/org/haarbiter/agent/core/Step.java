@@ -7,32 +7,89 @@ import org.haarbiter.common.model.HostPort;
 /** An idempotent command to the engine. */
 public sealed interface Step {
 
+    /** One constant for each type of step. Switch on it, so that a missing case fails to compile. */
+    enum Kind {
+        FENCE,
+        DRAIN,
+        KILL,
+        SEAL,
+        PROMOTE,
+        FINISH_PROMOTION,
+        FOLLOW,
+        DISCONNECT_CLIENTS,
+        REBUILD,
+        SET_REQUIRED_ACKS
+    }
+
+    /** The constant for this step's type. */
+    Kind kind();
+
     /** The epoch of the goal that requires this step. */
     long epoch();
 
     /** See {@link org.haarbiter.agent.engine.Engine#fence}. May be issued while another step is running. */
-    record Fence(long epoch, String reason) implements Step {}
+    record Fence(long epoch, String reason) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.FENCE;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#drain}. */
-    record Drain(long epoch) implements Step {}
+    record Drain(long epoch) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.DRAIN;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#kill}. */
-    record Kill(long epoch) implements Step {}
+    record Kill(long epoch) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.KILL;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#seal}. */
-    record Seal(long epoch) implements Step {}
+    record Seal(long epoch) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.SEAL;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#promote}. */
-    record Promote(long epoch, PromoteRequest request) implements Step {}
+    record Promote(long epoch, PromoteRequest request) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.PROMOTE;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#finishPromotion}. */
-    record FinishPromotion(long epoch) implements Step {}
+    record FinishPromotion(long epoch) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.FINISH_PROMOTION;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#follow}. */
-    record Follow(long epoch, FollowRequest request) implements Step {}
+    record Follow(long epoch, FollowRequest request) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.FOLLOW;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#disconnectClients}. */
-    record DisconnectClients(long epoch) implements Step {}
+    record DisconnectClients(long epoch) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.DISCONNECT_CLIENTS;
+        }
+    }
 
     /**
      * Exports errant transactions, then runs {@link org.haarbiter.agent.engine.Engine#rebuild}. Long-running; only
@@ -42,8 +99,18 @@ public sealed interface Step {
      * @param exportErrant true if the server may have errant transactions; false if an interrupted rebuild has already
      *     replaced its data
      */
-    record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant) implements Step {}
+    record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.REBUILD;
+        }
+    }
 
     /** See {@link org.haarbiter.agent.engine.Engine#setRequiredAcks}. */
-    record SetRequiredAcks(long epoch, int previousAcks, int requiredAcks) implements Step {}
+    record SetRequiredAcks(long epoch, int previousAcks, int requiredAcks) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.SET_REQUIRED_ACKS;
+        }
+    }
 }

@@ -483,9 +483,12 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     private ExecutorService executorFor(Step step) {
-        return step instanceof Step.Fence
-                ? fenceExecutor
-                : step instanceof Step.Rebuild ? rebuildExecutor : commandExecutor;
+        return switch (step.kind()) {
+            case FENCE -> fenceExecutor;
+            case REBUILD -> rebuildExecutor;
+            case DRAIN, KILL, SEAL, PROMOTE, FINISH_PROMOTION, FOLLOW, DISCONNECT_CLIENTS, SET_REQUIRED_ACKS ->
+                commandExecutor;
+        };
     }
 
     /** The error recently logged for this step; null if the last logged failure is old or belongs to another step. */
@@ -503,29 +506,33 @@ public final class AgentLoop implements AutoCloseable {
      */
     private @Nullable Observation runStep(Step step) throws EngineException {
         Duration timeout = Duration.ofMillis(timing.commandTimeoutMillis());
-        if (step instanceof Step.Fence) {
-            engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
-        } else if (step instanceof Step.Drain) {
-            return engine.drain(timeout);
-        } else if (step instanceof Step.Kill) {
-            engine.kill();
-        } else if (step instanceof Step.Seal) {
-            return engine.seal(timeout);
-        } else if (step instanceof Step.Promote promote) {
-            engine.promote(promote.request(), () -> !closed && core.hasLease(promote.epoch(), ticker.nanos()), timeout);
-        } else if (step instanceof Step.FinishPromotion) {
-            engine.finishPromotion(timeout);
-        } else if (step instanceof Step.Follow follow) {
-            engine.follow(follow.request(), timeout);
-        } else if (step instanceof Step.DisconnectClients) {
-            int clients = engine.disconnectClients(timeout);
-            if (clients > 0) {
-                LOG.info("disconnected {} clients of this former primary", clients);
+        switch (step.kind()) {
+            case FENCE -> engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
+            case DRAIN -> {
+                return engine.drain(timeout);
             }
-        } else if (step instanceof Step.Rebuild rebuild) {
-            rebuild(rebuild);
-        } else if (step instanceof Step.SetRequiredAcks setAcks) {
-            engine.setRequiredAcks(setAcks.previousAcks(), setAcks.requiredAcks(), timeout);
+            case KILL -> engine.kill();
+            case SEAL -> {
+                return engine.seal(timeout);
+            }
+            case PROMOTE ->
+                engine.promote(
+                        ((Step.Promote) step).request(),
+                        () -> !closed && core.hasLease(step.epoch(), ticker.nanos()),
+                        timeout);
+            case FINISH_PROMOTION -> engine.finishPromotion(timeout);
+            case FOLLOW -> engine.follow(((Step.Follow) step).request(), timeout);
+            case DISCONNECT_CLIENTS -> {
+                int clients = engine.disconnectClients(timeout);
+                if (clients > 0) {
+                    LOG.info("disconnected {} clients of this former primary", clients);
+                }
+            }
+            case REBUILD -> rebuild((Step.Rebuild) step);
+            case SET_REQUIRED_ACKS -> {
+                Step.SetRequiredAcks setAcks = (Step.SetRequiredAcks) step;
+                engine.setRequiredAcks(setAcks.previousAcks(), setAcks.requiredAcks(), timeout);
+            }
         }
         return null;
     }

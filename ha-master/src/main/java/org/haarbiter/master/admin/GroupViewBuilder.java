@@ -2,6 +2,7 @@ package org.haarbiter.master.admin;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -32,7 +33,6 @@ import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.OperatorOverrides;
-import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.TrafficClass;
@@ -162,7 +162,7 @@ final class GroupViewBuilder {
                 engine(),
                 state.label(),
                 group == null ? 0 : group.epoch(),
-                group == null ? "none" : phaseName(group.phase()),
+                group == null ? "none" : group.phase().kind().name().toLowerCase(Locale.ROOT),
                 phaseDetail(),
                 group == null
                         ? 0
@@ -367,21 +367,5 @@ final class GroupViewBuilder {
                         "",
                         List.of(),
                         List.of());
-    }
-
-    private static String phaseName(Phase phase) {
-        if (phase instanceof Phase.Steady) {
-            return "steady";
-        }
-        if (phase instanceof Phase.Sealing) {
-            return "sealing";
-        }
-        if (phase instanceof Phase.Preparing) {
-            return "preparing";
-        }
-        if (phase instanceof Phase.Drilling) {
-            return "drilling";
-        }
-        return phase instanceof Phase.Draining ? "draining" : "promoting";
     }
 }

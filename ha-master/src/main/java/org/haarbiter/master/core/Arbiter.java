@@ -127,12 +127,11 @@ public final class Arbiter {
     }
 
     private void onPhaseChanged(Group group, long nowNanos) {
-        if (group.phase() instanceof Phase.Sealing) {
-            switchLimiter.onFailoverStarted(group, nowNanos);
-        } else if (group.phase() instanceof Phase.Steady) {
-            switchLimiter.onSwitchEnded(group.name());
-        } else if (!(group.phase() instanceof Phase.Promoting)) {
-            switchLimiter.onSwitchoverStarted(group.name());
+        switch (group.phase().kind()) {
+            case SEALING -> switchLimiter.onFailoverStarted(group, nowNanos);
+            case STEADY -> switchLimiter.onSwitchEnded(group.name());
+            case DRILLING, PREPARING, DRAINING -> switchLimiter.onSwitchoverStarted(group.name());
+            case PROMOTING -> {}
         }
     }
 

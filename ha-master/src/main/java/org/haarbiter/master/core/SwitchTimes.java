@@ -29,23 +29,29 @@ final class SwitchTimes {
 
     /** Records that the proposed entry was committed and the group entered a new phase. */
     void onPhaseEntered(Phase phase, long nowNanos) {
-        if (phase instanceof Phase.Preparing) {
-            startedNanos = nowNanos;
-            durations.clear();
-        } else if (phase instanceof Phase.Sealing) {
-            startedNanos = nowNanos;
-            switchover = false;
-            durations.clear();
-            recordDuration("start_committed_micros", decidedNanos, nowNanos);
-        } else if (phase instanceof Phase.Draining) {
-            recordDuration("prepared_micros", startedNanos, decidedNanos);
-            recordDuration("start_committed_micros", decidedNanos, nowNanos);
-            startedNanos = nowNanos;
-            switchover = true;
-        } else if (phase instanceof Phase.Promoting) {
-            selectedNanos = nowNanos;
-            recordDuration(switchover ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
-            recordDuration("candidate_committed_micros", decidedNanos, nowNanos);
+        switch (phase.kind()) {
+            case PREPARING -> {
+                startedNanos = nowNanos;
+                durations.clear();
+            }
+            case SEALING -> {
+                startedNanos = nowNanos;
+                switchover = false;
+                durations.clear();
+                recordDuration("start_committed_micros", decidedNanos, nowNanos);
+            }
+            case DRAINING -> {
+                recordDuration("prepared_micros", startedNanos, decidedNanos);
+                recordDuration("start_committed_micros", decidedNanos, nowNanos);
+                startedNanos = nowNanos;
+                switchover = true;
+            }
+            case PROMOTING -> {
+                selectedNanos = nowNanos;
+                recordDuration(switchover ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
+                recordDuration("candidate_committed_micros", decidedNanos, nowNanos);
+            }
+            case STEADY, DRILLING -> {}
         }
     }
 

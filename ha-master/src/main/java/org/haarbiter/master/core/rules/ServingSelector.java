@@ -28,7 +28,7 @@ public final class ServingSelector {
      */
     public static ServingMembers select(GroupSnapshot snapshot, boolean mayRejoin, Predicate<String> mayMove) {
         Group group = snapshot.adopted();
-        if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Draining) {
+        if (group.phase().isSelectingCandidate()) {
             // Replication is interrupted during a switch, which is no reason to move readers.
             return group.dns().serving();
         }

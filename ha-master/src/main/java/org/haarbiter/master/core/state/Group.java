@@ -252,7 +252,7 @@ public record Group(
 
     /** The epoch of the group's DNS records. They keep their previous values until a candidate is selected. */
     public long dnsEpoch() {
-        return isSelectingCandidate() ? epoch - 1 : epoch;
+        return phase.isSelectingCandidate() ? epoch - 1 : epoch;
     }
 
     /** True if both groups have the same inputs for their DNS records. */
@@ -308,7 +308,10 @@ public record Group(
 
     /** The epoch of the current or last switch. For a switch that is being prepared, the epoch that it will have. */
     public long nextEpoch() {
-        return phase instanceof Phase.Preparing || phase instanceof Phase.Drilling ? epoch + 1 : epoch;
+        return switch (phase.kind()) {
+            case PREPARING, DRILLING -> epoch + 1;
+            case STEADY, SEALING, DRAINING, PROMOTING -> epoch;
+        };
     }
 
     /** The stamp of the newest decision, which every goal carries. */
@@ -319,7 +322,7 @@ public record Group(
                 epoch,
                 revisions.newest(),
                 revisions.newestToken(),
-                isSelectingCandidate() ? "" : primaryTerm.primary());
+                phase.isSelectingCandidate() ? "" : primaryTerm.primary());
     }
 
     /**
@@ -343,15 +346,11 @@ public record Group(
         return loggedMember == null || !loggedMember.address().equals(address);
     }
 
-    private boolean isSelectingCandidate() {
-        return phase instanceof Phase.Sealing || phase instanceof Phase.Draining;
-    }
-
     /** This group with a new revision, if the event has changed anything that a failover relies on. */
     Group withRevision(@Nullable Group before, AuditEvent event) {
         boolean unchanged = before != null
                 && epoch == before.epoch
-                && isSelectingCandidate() == before.isSelectingCandidate()
+                && phase.isSelectingCandidate() == before.phase.isSelectingCandidate()
                 && durability() == before.durability()
                 && primaryTerm.equals(before.primaryTerm)
                 && members.equals(before.members);

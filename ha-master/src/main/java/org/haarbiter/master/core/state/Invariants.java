@@ -56,7 +56,7 @@ public final class Invariants {
         }
         boolean primaryChanged = !current.primary().equals(previous.primary())
                 || !current.primaryInstance().equals(previous.primaryInstance());
-        boolean selecting = previous.phase() instanceof Phase.Sealing || previous.phase() instanceof Phase.Draining;
+        boolean selecting = previous.phase().isSelectingCandidate();
         boolean recovered = entry instanceof MemberEntries.GroupAdopted && current.epoch() > previous.epoch();
         if (primaryChanged
                 && !recovered

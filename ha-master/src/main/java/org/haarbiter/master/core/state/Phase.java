@@ -5,14 +5,45 @@ import org.jspecify.annotations.Nullable;
 /** The switch phase of a group. Each phase is committed to the log before agents are told to act on it. */
 public sealed interface Phase {
 
+    /** One constant for each type of phase. Switch on it, so that a missing case fails to compile. */
+    enum Kind {
+        STEADY,
+        DRILLING,
+        SEALING,
+        PREPARING,
+        DRAINING,
+        PROMOTING
+    }
+
+    /** The constant for this phase's type. */
+    Kind kind();
+
+    /** True if the old primary must not accept writes, and its successor has not been selected yet. */
+    default boolean isSelectingCandidate() {
+        return switch (kind()) {
+            case SEALING, DRAINING -> true;
+            case STEADY, DRILLING, PREPARING, PROMOTING -> false;
+        };
+    }
+
     /** No switch is in progress. */
-    record Steady() implements Phase {}
+    record Steady() implements Phase {
+        @Override
+        public Kind kind() {
+            return Kind.STEADY;
+        }
+    }
 
     /**
      * A drill is killing the primary's server. Otherwise the same as {@link Steady}, because the drill tests the normal
      * failover rules.
      */
-    record Drilling() implements Phase {}
+    record Drilling() implements Phase {
+        @Override
+        public Kind kind() {
+            return Kind.DRILLING;
+        }
+    }
 
     /**
      * The old primary is being fenced and the replicas sealed; the candidate is selected from their final positions.
@@ -21,7 +52,12 @@ public sealed interface Phase {
      * @param target the only member that may be selected; null for the best candidate
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
      */
-    record Sealing(Trigger trigger, @Nullable String target, boolean acceptDataLoss) implements Phase {}
+    record Sealing(Trigger trigger, @Nullable String target, boolean acceptDataLoss) implements Phase {
+        @Override
+        public Kind kind() {
+            return Kind.SEALING;
+        }
+    }
 
     /**
      * A switchover is being prepared while the primary is still writable. The candidate catches up, and another replica
@@ -34,7 +70,12 @@ public sealed interface Phase {
      * @param drill true if the switchover is a drill
      */
     record Preparing(String candidate, @Nullable String repointedReplica, String actor, String reason, boolean drill)
-            implements Phase {}
+            implements Phase {
+        @Override
+        public Kind kind() {
+            return Kind.PREPARING;
+        }
+    }
 
     /**
      * In a switchover, the primary rejects new writes and keeps replicating until the candidate has all transactions.
@@ -42,12 +83,22 @@ public sealed interface Phase {
      * @param candidate the only member that may be selected
      * @param repointedReplica the replica that already replicates from the candidate; null if there is none
      */
-    record Draining(String candidate, @Nullable String repointedReplica) implements Phase {}
+    record Draining(String candidate, @Nullable String repointedReplica) implements Phase {
+        @Override
+        public Kind kind() {
+            return Kind.DRAINING;
+        }
+    }
 
     /**
      * The primary must enable writes at the group's epoch, and has not yet reported that it has.
      *
      * @param targetPosition the position it must have applied first
      */
-    record Promoting(String targetPosition) implements Phase {}
+    record Promoting(String targetPosition) implements Phase {
+        @Override
+        public Kind kind() {
+            return Kind.PROMOTING;
+        }
+    }
 }

@@ -337,7 +337,7 @@ public final class SwitchEntries {
                     || !current.members().containsKey(candidate)) {
                 return state;
             }
-            boolean selecting = current.phase() instanceof Phase.Sealing || current.phase() instanceof Phase.Draining;
+            boolean selecting = current.phase().isSelectingCandidate();
             if (!selecting) {
                 return state;
             }
