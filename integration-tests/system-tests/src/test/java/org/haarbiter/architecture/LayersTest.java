@@ -4,15 +4,29 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
 
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ImportOption;
+import com.tngtech.archunit.core.importer.Location;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
 /** What may see what. docs/explanation/architecture.md says why. */
-@AnalyzeClasses(packages = "org.haarbiter", importOptions = ImportOption.DoNotIncludeTests.class)
+@AnalyzeClasses(
+        packages = "org.haarbiter",
+        importOptions = {ImportOption.DoNotIncludeTests.class, LayersTest.DoNotIncludeTestJars.class})
 class LayersTest {
+
+    /** Excludes other modules' test jars, which ArchUnit does not recognize as tests. */
+    static final class DoNotIncludeTestJars implements ImportOption {
+        @Override
+        public boolean includes(Location location) {
+            return !location.contains("-tests.jar");
+        }
+    }
 
     /** Time, chance and order are arguments of a core; it does nothing but compute. */
     @ArchTest
@@ -153,38 +167,41 @@ class LayersTest {
             .orShould()
             .callMethod(Runtime.class, "halt", int.class);
 
-    /** State, what was heard of it, what follows by itself, what persons want: each room sees those before it. */
+    /** Replicated state, observed state, rules, operator commands: each layer may use only those before it. */
     @ArchTest
     static final ArchRule MASTER_CORE_IS_LAYERED = layeredArchitecture()
             .consideringOnlyDependenciesInAnyPackage("org.haarbiter.master.core..")
             .layer("state")
             .definedBy("org.haarbiter.master.core.state")
-            .layer("hearing")
+            .layer("observed")
             .definedBy("org.haarbiter.master.core.observed")
             .layer("rules")
             .definedBy("org.haarbiter.master.core.rules")
-            .layer("acts")
+            .layer("commands")
             .definedBy("org.haarbiter.master.core.commands")
             .layer("core")
             .definedBy("org.haarbiter.master.core")
             .whereLayer("core")
             .mayNotBeAccessedByAnyLayer()
-            .whereLayer("acts")
+            .whereLayer("commands")
             .mayOnlyBeAccessedByLayers("core")
             .whereLayer("rules")
-            .mayOnlyBeAccessedByLayers("acts", "core")
-            .whereLayer("hearing")
-            .mayOnlyBeAccessedByLayers("rules", "acts", "core");
+            .mayOnlyBeAccessedByLayers("commands", "core")
+            .whereLayer("observed")
+            .mayOnlyBeAccessedByLayers("rules", "commands", "core");
 
+    /** Each package is a slice of its own, so this also finds a cycle between a package and its subpackages. */
     @ArchTest
-    static final ArchRule NO_CYCLES_IN_THE_MASTER =
-            slices().matching("org.haarbiter.master.(*)..").should().beFreeOfCycles();
+    static final ArchRule NO_PACKAGE_CYCLES =
+            slices().matching("org.haarbiter.(**)").should().beFreeOfCycles();
 
+    /** A simple name must identify its class in a stack trace, a log line or a search. */
     @ArchTest
-    static final ArchRule NO_CYCLES_IN_THE_AGENT =
-            slices().matching("org.haarbiter.agent.(**)").should().beFreeOfCycles();
-
-    @ArchTest
-    static final ArchRule NO_CYCLES_IN_THE_MEMBER_SERVICE =
-            slices().matching("org.haarbiter.member.(*)..").should().beFreeOfCycles();
+    static void topLevelClassNamesAreUnique(JavaClasses classes) {
+        assertThat(classes.stream()
+                        .filter(JavaClass::isTopLevelClass)
+                        .map(JavaClass::getSimpleName)
+                        .filter(name -> !name.equals("package-info")))
+                .doesNotHaveDuplicates();
+    }
 }
