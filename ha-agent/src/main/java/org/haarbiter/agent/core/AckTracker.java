@@ -64,7 +64,7 @@ final class AckTracker {
         int required = server.requiredAcks();
         if (required != appliedAcks && appliedAcks == goal.requiredAcks()) {
             drifts.recordDrift(
-                    "acknowledgers",
+                    "acks-required",
                     "The required acks were set to " + required + " outside the arbiter, which had set " + appliedAcks
                             + ".",
                     startNanos);

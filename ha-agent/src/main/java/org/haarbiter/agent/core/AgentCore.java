@@ -176,7 +176,7 @@ public final class AgentCore {
                 && !after.instance().isEmpty()
                 && !before.instance().equals(after.instance())) {
             heartbeats.onProcessChanged();
-            onProcessGone();
+            onProcessExited();
             reconciler.reset();
             completeness.onRestart();
         }
@@ -187,12 +187,12 @@ public final class AgentCore {
             }
         }
         if (after.state() == ServerState.DEAD && before.state() != ServerState.DEAD) {
-            onProcessGone();
+            onProcessExited();
         }
     }
 
     /** Records that the previous server process can no longer write. */
-    private void onProcessGone() {
+    private void onProcessExited() {
         reconciler.onProcessExit();
         lease.reset();
     }
@@ -206,7 +206,7 @@ public final class AgentCore {
         exitedInstance = instance;
         exitEvidence = evidence;
         heartbeats.onProcessChanged();
-        onProcessGone();
+        onProcessExited();
         lastObservation = last.withState(ServerState.DEAD, evidence, last.sourceLastSeenMillis());
     }
 

@@ -35,7 +35,7 @@ final class RevertedSettings {
         }
         if (before.sendsAcks() == goal.sendsAcks() && current.sendsAcks() != goal.sendsAcks()) {
             recordDrift(
-                    "acknowledging",
+                    "acks-sent",
                     "Acknowledgements were turned " + (current.sendsAcks() ? "on" : "off")
                             + " on this replica outside the arbiter.",
                     startNanos);
@@ -51,7 +51,7 @@ final class RevertedSettings {
     /** Records that a primary became read-only while no step was running. The agent enables writes again shortly. */
     void recordReadOnlyDrift(long startNanos) {
         recordDrift(
-                "closed",
+                "read-only",
                 "This primary was made read-only outside the arbiter. The agent enables writes again.",
                 startNanos);
     }

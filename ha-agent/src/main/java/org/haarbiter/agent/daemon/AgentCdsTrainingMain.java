@@ -49,7 +49,7 @@ final class AgentCdsTrainingMain {
                 """.formatted(freePort(), agentPort, agentPort, metricsPort));
         loadClassesFromJarOf(AgentCdsTrainingMain.class);
         loadClassesFromJarOf(HostPort.class);
-        Thread exitThread = new Thread(() -> exitWhenReady(metricsPort), "end");
+        Thread exitThread = new Thread(() -> exitWhenReady(metricsPort), "cds-training-exit");
         exitThread.setDaemon(true);
         exitThread.start();
         AgentMain.main(new String[] {"--config", file.toString()});

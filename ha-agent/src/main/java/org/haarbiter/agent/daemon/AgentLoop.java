@@ -175,7 +175,7 @@ public final class AgentLoop implements AutoCloseable {
         this.reportEnricher = reportEnricher;
         this.eventLoop = eventLoop;
         this.watchdog = watchdog;
-        this.probeExecutor = Executors.newSingleThreadExecutor(threadFactory("look"));
+        this.probeExecutor = Executors.newSingleThreadExecutor(threadFactory("probe"));
         this.commandExecutor = Executors.newSingleThreadExecutor(threadFactory("command"));
         this.fenceExecutor = Executors.newSingleThreadExecutor(threadFactory("fence"));
         this.rebuildExecutor = Executors.newSingleThreadExecutor(threadFactory("rebuild"));

@@ -149,7 +149,7 @@ public final class AgentMain {
         for (SettingsFiles files : sources) {
             for (Path file : files.list()) {
                 exitCodes.add(CompletableFuture.supplyAsync(
-                        () -> fence(file, files.isDirectory()), task -> new Thread(task, "hook").start()));
+                        () -> fence(file, files.isDirectory()), task -> new Thread(task, "fence-hook").start()));
             }
         }
         return exitCodes.stream().mapToInt(CompletableFuture::join).max().orElse(0);

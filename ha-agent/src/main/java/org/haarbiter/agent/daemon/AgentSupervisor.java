@@ -70,7 +70,7 @@ final class AgentSupervisor {
         this.unattendedSettings = initial.settings;
         // The first start competes for CPU with all other agents, so it gets twice the time.
         this.unattendedMillis = -initial.settings.timing().leaseMillis() / 2;
-        startThread("serve", () -> {
+        startThread("agent-supervisor", () -> {
             predecessors.join();
             try {
                 supervise();
@@ -158,7 +158,7 @@ final class AgentSupervisor {
         if (settings != null
                 && before < settings.timing().leaseMillis() / 2
                 && unattendedMillis >= settings.timing().leaseMillis() / 2) {
-            startThread("hook", () -> {
+            startThread("fence-hook", () -> {
                 LOG.error("no agent started for this server in time");
                 StopHook.fenceAndClose(settings);
             });

@@ -77,7 +77,7 @@ final class ConnectivityChecker implements AutoCloseable {
         this.connector = connector;
         this.ticker = ticker;
         this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread thread = new Thread(task, "agent-sources");
+            Thread thread = new Thread(task, "connectivity-checker");
             thread.setDaemon(true);
             return thread;
         });

@@ -55,7 +55,7 @@ final class SystemdUnit {
         SystemdUnit unit = new SystemdUnit(
                 SystemdNotifier.of(environment, pid), environment.getOrDefault(UNIT_VARIABLE, ""), pid, settings);
         if (unit.notifier.isEnabled()) {
-            Thread thread = new Thread(unit::pollHook, "supervision");
+            Thread thread = new Thread(unit::pollHook, "systemd-unit-poller");
             thread.setDaemon(true);
             thread.start();
         }

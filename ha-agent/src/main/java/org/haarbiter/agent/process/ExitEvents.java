@@ -83,7 +83,7 @@ final class ExitEvents implements AutoCloseable {
             LibC.bind(fd, address, 12);
         }
         sendControl(PROC_CN_MCAST_LISTEN);
-        Thread testThread = new Thread(() -> {}, "exit-events-trial");
+        Thread testThread = new Thread(() -> {}, "exit-events-self-test");
         testThread.setDaemon(true);
         testThread.start();
         long deadline = System.nanoTime() + SELF_TEST_TIMEOUT_NANOS;

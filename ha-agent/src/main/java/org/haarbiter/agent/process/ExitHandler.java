@@ -39,7 +39,7 @@ public final class ExitHandler implements AutoCloseable {
     public ExitHandler(HostPort address, int processPollIntervalMillis, ConnectionReset connectionReset) {
         this.address = address;
         this.connectionReset = connectionReset;
-        this.resetThread = new Thread(this::runResetLoop, "reset-at-death");
+        this.resetThread = new Thread(this::runResetLoop, "connection-reset");
         this.processWatch = new ProcessWatch(processPollIntervalMillis, this::handleExit);
         resetThread.setDaemon(true);
         resetThread.start();

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class CliCdsTrainingMain {
     private static final String CANNED_RESPONSE = """
-            {"cluster": "rehearsal", "leader": "m1", "masters": [{"name": "m1", "state": "leader"}],
+            {"cluster": "training", "leader": "m1", "masters": [{"name": "m1", "state": "leader"}],
              "groups": [{"name": "g", "state": "ok"}],
              "problems": [{"code": "CHECK_INCOMPLETE", "severity": "info", "message": "None.", "remedy": "None."}],
              "name": "g", "state": "ok", "members": [{"name": "a", "role": "primary", "state": "running"}],

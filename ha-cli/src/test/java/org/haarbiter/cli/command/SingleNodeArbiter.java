@@ -322,7 +322,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         long setIndex = Objects.requireNonNull(state.endpoints().get(group)).setIndex();
         arbiter.recordEndpointReport(
                 "m1",
-                new EndpointReport(new TreeMap<>(Map.of(group, new EndpointReport.GroupFindings(setIndex, found)))),
+                new EndpointReport(new TreeMap<>(Map.of(group, new EndpointReport.GroupResults(setIndex, found)))),
                 System.nanoTime());
         commit(Objects.requireNonNull(arbiter.evaluateEndpoints(System.nanoTime(), System.currentTimeMillis())));
     }

@@ -31,7 +31,7 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     public static final String MAX_MEMORY = "maxmemory";
 
     /** Redis: present if a replica's data exceeds {@link #MAX_MEMORY}, which is enforced only on a primary. */
-    public static final String OVER_MAX_MEMORY = "overfull";
+    public static final String OVER_MAX_MEMORY = "over-maxmemory";
 
     /** Redis: the names of all loaded modules, separated by commas. */
     public static final String MODULES = "modules";
@@ -64,7 +64,7 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     public static final String TIME_ZONE_NAMES = "time_zone_names";
 
     /** The tables whose rows a clone of this server would omit, in human-readable form; absent if there are none. */
-    public static final String UNCLONED_TABLES = "uncopied";
+    public static final String UNCLONED_TABLES = "uncloned-tables";
 
     /**
      * MySQL and MariaDB: each database with InnoDB tables, as {@link #formatList} writes them. An item has the database's name, the number
@@ -145,7 +145,7 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
                         .map(entry ->
                                 UNSAFE_NAME_CHARS.matcher(entry.getKey()).replaceAll("?") + " " + entry.getValue())
                         .collect(Collectors.joining(","))
-                : "some-of-" + items.size() + " "
+                : "digest-of-" + items.size() + " "
                         + Integer.toHexString(items.toString().hashCode());
     }
 

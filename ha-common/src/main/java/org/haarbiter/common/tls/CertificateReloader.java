@@ -45,7 +45,7 @@ public final class CertificateReloader implements AutoCloseable {
         this.tls = tls;
         this.clock = clock;
         this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread thread = new Thread(task, "tls-renewal");
+            Thread thread = new Thread(task, "certificate-reloader");
             thread.setDaemon(true);
             return thread;
         });

@@ -125,23 +125,23 @@ class ConfigSnapshotTest {
     @Test
     void reportsLowerMaxmemoryAndRanksReplicaLastOnceExceeded() {
         ConfigSnapshot small = ConfigSnapshot.UNKNOWN.with(ConfigSnapshot.MAX_MEMORY, "100");
-        ConfigSnapshot overfull = small.with(ConfigSnapshot.OVER_MAX_MEMORY, "yes");
+        ConfigSnapshot overLimit = small.with(ConfigSnapshot.OVER_MAX_MEMORY, "yes");
         for (String higher : List.of("101", "0")) {
             ConfigSnapshot primary = ConfigSnapshot.UNKNOWN.with(ConfigSnapshot.MAX_MEMORY, higher);
             String[] values = {"maxmemory is 100", "CONFIG SET maxmemory " + higher};
             assertThat(small.differences(primary, "one"))
                     .satisfiesExactly(problem(ProblemCode.CONFIGURATION_DRIFT, Severity.WARNING, values));
             assertThat(small.tooSmallFor(primary)).isFalse();
-            assertThat(overfull.differences(primary, "one"))
+            assertThat(overLimit.differences(primary, "one"))
                     .satisfiesExactly(problem(ProblemCode.REPLICA_MEMORY_TOO_SMALL, Severity.WARNING, values));
-            assertThat(overfull.tooSmallFor(primary)).isTrue();
+            assertThat(overLimit.tooSmallFor(primary)).isTrue();
         }
         for (String notHigher : List.of("100", "99")) {
             ConfigSnapshot primary = ConfigSnapshot.UNKNOWN.with(ConfigSnapshot.MAX_MEMORY, notHigher);
-            assertThat(overfull.differences(primary, "one")).isEmpty();
-            assertThat(overfull.tooSmallFor(primary)).isFalse();
+            assertThat(overLimit.differences(primary, "one")).isEmpty();
+            assertThat(overLimit.tooSmallFor(primary)).isFalse();
         }
-        assertThat(overfull.tooSmallFor(ConfigSnapshot.UNKNOWN)).isFalse();
+        assertThat(overLimit.tooSmallFor(ConfigSnapshot.UNKNOWN)).isFalse();
     }
 
     private static ConfigSnapshot accounts(Map<String, String> digests) {

@@ -46,7 +46,7 @@ final class EndpointViewBuilder {
         CheckedEndpoint.State state = endpoint.state();
         CheckedEndpoint.ManualOverride override = state.override();
         List<EndpointGroupView.CheckResult> results = new ArrayList<>();
-        arbiter.findingsOf(group, name, nowNanos).forEach((master, result) -> results.add(resultView(master, result)));
+        arbiter.checkResults(group, name, nowNanos).forEach((master, result) -> results.add(resultView(master, result)));
         return new EndpointGroupView.EndpointView(
                 name,
                 endpoint.address(),
@@ -127,7 +127,7 @@ final class EndpointViewBuilder {
         for (String name : group.endpoints().keySet()) {
             List<String> healthy = new ArrayList<>();
             List<String> unhealthy = new ArrayList<>();
-            Map<String, EndpointReport.@Nullable CheckResult> results = arbiter.findingsOf(group, name, nowNanos);
+            Map<String, EndpointReport.@Nullable CheckResult> results = arbiter.checkResults(group, name, nowNanos);
             masterCount = results.size();
             results.forEach((master, result) -> {
                 if (result == null) {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param term the Raft term
  * @param appliedIndex the last log index that this master has applied
  * @param masters every voter, as this master sees it
- * @param dates when this master became leader, and when its certificate expires
+ * @param timestamps when this master became leader, and when its certificate expires
  * @param zone the managed DNS zone
  * @param lastSwitch returns a group's latest switch within the last year that changed the primary, or null
  * @param groupProblems returns the group problems that do not come from member reports, such as rejected heartbeats and
@@ -36,7 +36,7 @@ public record MasterInfo(
         long term,
         long appliedIndex,
         List<MasterView> masters,
-        MastersView.Timestamps dates,
+        MastersView.Timestamps timestamps,
         Zone zone,
         Function<String, WhyView.@Nullable CompletedSwitch> lastSwitch,
         Function<String, List<Problem>> groupProblems,

@@ -208,7 +208,7 @@ public final class Views {
                 masterInfo.term(),
                 masterInfo.appliedIndex(),
                 masterInfo.masters(),
-                masterInfo.dates(),
+                masterInfo.timestamps(),
                 worstFirst(masterProblems(masterInfo)));
     }
 

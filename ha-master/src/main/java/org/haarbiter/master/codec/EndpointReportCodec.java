@@ -16,11 +16,11 @@ public final class EndpointReportCodec {
         report.groups().forEach((name, group) -> {
             EndpointGroupMessage.Builder message =
                     EndpointGroupMessage.newBuilder().setGroup(name).setSetIndex(group.setIndex());
-            group.findings()
-                    .forEach((endpoint, finding) -> message.addResults(EndpointCheckResultMessage.newBuilder()
+            group.results()
+                    .forEach((endpoint, result) -> message.addResults(EndpointCheckResultMessage.newBuilder()
                             .setEndpoint(endpoint)
-                            .setHealthy(finding.healthy())
-                            .setDetail(finding.detail())));
+                            .setHealthy(result.healthy())
+                            .setDetail(result.detail())));
             response.addGroups(message);
         });
         return response.build();
@@ -28,15 +28,15 @@ public final class EndpointReportCodec {
 
     /** Decodes the report in a response. */
     public static EndpointReport fromResponse(EndpointsResponse response) {
-        TreeMap<String, EndpointReport.GroupFindings> groups = new TreeMap<>();
+        TreeMap<String, EndpointReport.GroupResults> groups = new TreeMap<>();
         for (EndpointGroupMessage group : response.getGroupsList()) {
-            TreeMap<String, EndpointReport.CheckResult> findings = new TreeMap<>();
-            for (EndpointCheckResultMessage finding : group.getResultsList()) {
-                findings.put(
-                        finding.getEndpoint(),
-                        new EndpointReport.CheckResult(finding.getHealthy(), finding.getDetail()));
+            TreeMap<String, EndpointReport.CheckResult> results = new TreeMap<>();
+            for (EndpointCheckResultMessage result : group.getResultsList()) {
+                results.put(
+                        result.getEndpoint(),
+                        new EndpointReport.CheckResult(result.getHealthy(), result.getDetail()));
             }
-            groups.put(group.getGroup(), new EndpointReport.GroupFindings(group.getSetIndex(), findings));
+            groups.put(group.getGroup(), new EndpointReport.GroupResults(group.getSetIndex(), results));
         }
         return new EndpointReport(groups);
     }

@@ -214,9 +214,9 @@ public final class Arbiter {
      * The current check results of an endpoint, by master; null for a master without a recent report. Empty on
      * followers.
      */
-    public SortedMap<String, EndpointReport.@Nullable CheckResult> findingsOf(
+    public SortedMap<String, EndpointReport.@Nullable CheckResult> checkResults(
             EndpointGroup group, String endpoint, long nowNanos) {
-        return isLeader() ? fleet.findingsOf(group, endpoint, nowNanos) : Collections.emptySortedMap();
+        return isLeader() ? fleet.checkResults(group, endpoint, nowNanos) : Collections.emptySortedMap();
     }
 
     /** Tracks which members this master and the other masters can reach. */

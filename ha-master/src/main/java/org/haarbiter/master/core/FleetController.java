@@ -150,8 +150,8 @@ final class FleetController {
         return changes.isEmpty() ? null : new DnsEntries.EndpointHealthChanged(changes, timestampMillis);
     }
 
-    SortedMap<String, EndpointReport.@Nullable CheckResult> findingsOf(
+    SortedMap<String, EndpointReport.@Nullable CheckResult> checkResults(
             EndpointGroup group, String endpoint, long nowNanos) {
-        return Collections.unmodifiableSortedMap(votes.findingsOf(group, endpoint, nowNanos));
+        return Collections.unmodifiableSortedMap(votes.checkResults(group, endpoint, nowNanos));
     }
 }

@@ -82,7 +82,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     /** Runs the parts of fleet-wide views that do not need the arbiter. */
     private final ScheduledExecutorService viewExecutor = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread thread = new Thread(task, "picture");
+        Thread thread = new Thread(task, "status-builder");
         thread.setDaemon(true);
         return thread;
     });
@@ -96,7 +96,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     /** Reads the audit log files, one query at a time to bound memory use. */
     private final ThreadPoolExecutor auditReader =
             new ThreadPoolExecutor(1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), task -> {
-                Thread thread = new Thread(task, "switch-log-reader");
+                Thread thread = new Thread(task, "audit-log-reader");
                 thread.setDaemon(true);
                 return thread;
             });
@@ -227,7 +227,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     public CompletableFuture<GroupView> group(String name, boolean local) {
         return runQuery(
                 local,
-                (arbiter, masterInfo, now, wallMillis) -> Views.group(arbiter, masterInfo, name, now, wallMillis));
+                (arbiter, masterInfo, now, timestampMillis) -> Views.group(arbiter, masterInfo, name, now, timestampMillis));
     }
 
     @Override
@@ -236,9 +236,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
         return runQuery(
                         local,
-                        (arbiter, masterInfo, now, wallMillis) -> new Explained(
-                                Views.explain(arbiter, masterInfo, name, now, wallMillis),
-                                new QueryContext(arbiter.state(), masterInfo, wallMillis)))
+                        (arbiter, masterInfo, now, timestampMillis) -> new Explained(
+                                Views.explain(arbiter, masterInfo, name, now, timestampMillis),
+                                new QueryContext(arbiter.state(), masterInfo, timestampMillis)))
                 .thenApplyAsync(
                         explained -> callUnchecked(() -> explained
                                 .view()
@@ -253,8 +253,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     public CompletableFuture<PlanView> plan(PlanQuery query) {
         return runQuery(
                 false,
-                (arbiter, masterInfo, now, wallMillis) ->
-                        Views.plan(arbiter, masterInfo, query, node.dns()::desiredRecords, now, wallMillis));
+                (arbiter, masterInfo, now, timestampMillis) ->
+                        Views.plan(arbiter, masterInfo, query, node.dns()::desiredRecords, now, timestampMillis));
     }
 
     @Override
@@ -297,28 +297,28 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         return verification
                 .thenCompose(ignored -> runQuery(
                         local,
-                        (arbiter, masterInfo, now, wallMillis) ->
-                                new QueryContext(Views.stateForDns(arbiter, group), masterInfo, wallMillis)))
+                        (arbiter, masterInfo, now, timestampMillis) ->
+                                new QueryContext(Views.stateForDns(arbiter, group), masterInfo, timestampMillis)))
                 .thenApplyAsync(context -> Views.dns(context.state(), context.masterInfo(), group), viewExecutor);
     }
 
     @Override
     public CompletableFuture<EndpointsView> endpoints(boolean local) {
-        return runQuery(local, (arbiter, masterInfo, now, wallMillis) -> Views.endpoints(arbiter, masterInfo, now));
+        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> Views.endpoints(arbiter, masterInfo, now));
     }
 
     @Override
     public CompletableFuture<EndpointGroupView> endpointGroup(String name, boolean local) {
         return runQuery(
-                local, (arbiter, masterInfo, now, wallMillis) -> Views.endpointGroup(arbiter, masterInfo, name, now));
+                local, (arbiter, masterInfo, now, timestampMillis) -> Views.endpointGroup(arbiter, masterInfo, name, now));
     }
 
     @Override
     public CompletableFuture<AuditLogView> auditLog(LogQuery query, boolean local) {
         return runQuery(
                         local,
-                        (arbiter, masterInfo, now, wallMillis) ->
-                                new QueryContext(arbiter.state(), masterInfo, wallMillis))
+                        (arbiter, masterInfo, now, timestampMillis) ->
+                                new QueryContext(arbiter.state(), masterInfo, timestampMillis))
                 .thenApplyAsync(
                         context -> callUnchecked(() -> Views.auditLog(
                                 loadEvents(query, context.state()), context.state(), context.masterInfo(), query)),
@@ -349,8 +349,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             @Nullable String group, @Nullable String site, long sinceMillis, boolean local) {
         return runQuery(
                         local,
-                        (arbiter, masterInfo, now, wallMillis) ->
-                                new QueryContext(arbiter.state(), masterInfo, wallMillis))
+                        (arbiter, masterInfo, now, timestampMillis) ->
+                                new QueryContext(arbiter.state(), masterInfo, timestampMillis))
                 .thenApplyAsync(
                         context -> callUnchecked(() -> {
                             AuditHistory.Range range = node.history()
@@ -393,7 +393,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<MastersView> masters(boolean local) {
-        return runQuery(local, (arbiter, masterInfo, now, wallMillis) -> Views.masters(masterInfo));
+        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> Views.masters(masterInfo));
     }
 
     @Override
@@ -521,8 +521,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 command,
                 () -> runQuery(
                         false,
-                        (arbiter, masterInfo, now, wallMillis) ->
-                                Views.dryRunResult(arbiter.validate(command, now, wallMillis))));
+                        (arbiter, masterInfo, now, timestampMillis) ->
+                                Views.dryRunResult(arbiter.validate(command, now, timestampMillis))));
     }
 
     @Override

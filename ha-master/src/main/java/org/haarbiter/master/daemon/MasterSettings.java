@@ -543,7 +543,7 @@ public record MasterSettings(
         List<HostPort> authoritative = section.hostPorts("authoritative-servers", 1, 32);
         String algorithm = section.string("algorithm", Rfc2136Settings.DEFAULT_ALGORITHM);
         Path keyFile = section.path("key-file");
-        String keyName = "unread";
+        String keyName = "placeholder";
         String secret = "AA==";
         try {
             Credentials key = Credentials.read(keyFile);
@@ -577,7 +577,7 @@ public record MasterSettings(
         String serverId = section.string("api-server-id", PowerDnsApiSettings.DEFAULT_SERVER_ID);
         Path keyFile = section.path("api-key-file");
         Path ca = section.has("ca-file") ? section.path("ca-file") : null;
-        String key = "unread";
+        String key = "placeholder";
         try {
             key = OwnerOnlyFile.read(keyFile).strip();
         } catch (SettingsException e) {

@@ -184,9 +184,9 @@ public final class DnsPublisher implements AutoCloseable {
         this.provider = provider;
         this.timeout = timeout;
         this.listener = listener;
-        this.workers = Executors.newFixedThreadPool(THREADS, task -> daemon(task, "names"));
-        this.timer = Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "names-timer"));
-        this.checker = Executors.newSingleThreadExecutor(task -> daemon(task, "names-checker"));
+        this.workers = Executors.newFixedThreadPool(THREADS, task -> daemon(task, "dns-publisher"));
+        this.timer = Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "dns-timer"));
+        this.checker = Executors.newSingleThreadExecutor(task -> daemon(task, "dns-checker"));
         timer.scheduleWithFixedDelay(
                 this::verifyAll, verifyIntervalMillis, verifyIntervalMillis, TimeUnit.MILLISECONDS);
     }

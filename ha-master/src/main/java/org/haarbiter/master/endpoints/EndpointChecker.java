@@ -108,9 +108,9 @@ public final class EndpointChecker implements AutoCloseable {
                 results.computeIfAbsent(key.group(), g -> new TreeMap<>()).put(key.endpoint(), result);
             }
         });
-        TreeMap<String, EndpointReport.GroupFindings> groups = new TreeMap<>();
+        TreeMap<String, EndpointReport.GroupResults> groups = new TreeMap<>();
         setIndexes.forEach((group, setIndex) -> groups.put(
-                group, new EndpointReport.GroupFindings(setIndex, results.getOrDefault(group, new TreeMap<>()))));
+                group, new EndpointReport.GroupResults(setIndex, results.getOrDefault(group, new TreeMap<>()))));
         return new EndpointReport(groups);
     }
 
@@ -227,9 +227,9 @@ public final class EndpointChecker implements AutoCloseable {
             }
             return new EndpointReport.CheckResult(
                     healthy,
-                    riseFall.oppositeStreak() == 0
+                    riseFall.consecutiveOpposite() == 0
                             ? detail
-                            : detail + " (" + riseFall.oppositeStreak() + " of "
+                            : detail + " (" + riseFall.consecutiveOpposite() + " of "
                                     + (healthy ? check.fall() : check.rise()) + " in a row)");
         }
     }

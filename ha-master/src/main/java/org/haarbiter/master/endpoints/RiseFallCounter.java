@@ -10,7 +10,7 @@ public final class RiseFallCounter {
     private final int rise;
     private final int fall;
     private @Nullable Boolean healthy;
-    private int oppositeStreak;
+    private int consecutiveOpposite;
 
     /**
      * Starts with unknown health.
@@ -31,10 +31,10 @@ public final class RiseFallCounter {
         if (healthy == null) {
             healthy = success;
         } else if (success == healthy) {
-            oppositeStreak = 0;
-        } else if (++oppositeStreak >= (success ? rise : fall)) {
+            consecutiveOpposite = 0;
+        } else if (++consecutiveOpposite >= (success ? rise : fall)) {
             healthy = success;
-            oppositeStreak = 0;
+            consecutiveOpposite = 0;
         }
     }
 
@@ -44,7 +44,7 @@ public final class RiseFallCounter {
     }
 
     /** The number of consecutive checks that contradicted the current health; 0 if the last check agreed. */
-    int oppositeStreak() {
-        return oppositeStreak;
+    int consecutiveOpposite() {
+        return consecutiveOpposite;
     }
 }

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * and JIT compilation, which was measured at hundreds of milliseconds. Has no side effects.
  */
 public final class Warmup {
-    private static final String GROUP = "rehearsal";
+    private static final String GROUP = "warm-up";
     private static final long STEP_NANOS = 1_000_000;
     private static final String GTID_PREFIX = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-";
 
@@ -103,7 +103,7 @@ public final class Warmup {
 
     /** Repoints replica c to candidate b, then drains primary a. */
     private void switchOver(Arbiter arbiter) {
-        AdminCommand command = new AdminCommand.Switchover(GROUP, "b", 0, 0, "rehearsal", "rehearsal");
+        AdminCommand command = new AdminCommand.Switchover(GROUP, "b", 0, 0, "warm-up", "warm-up");
         commit(arbiter, arbiter.submitCommand(command, nowNanos, 0).entry());
         for (int probe = 0; probe < 3; probe++) {
             transactions++;
@@ -189,7 +189,7 @@ public final class Warmup {
                                 new MemberReport.Identity(
                                         GROUP,
                                         member,
-                                        "here",
+                                        "local",
                                         "memory",
                                         PositionKind.MYSQL_GTID,
                                         address(memberNumber)),

@@ -106,7 +106,7 @@ class EndpointVotingTest {
         nowMillis++;
         arbiter.recordEndpointReport(
                 master,
-                new EndpointReport(new TreeMap<>(Map.of("web", new EndpointReport.GroupFindings(setIndex, findings)))),
+                new EndpointReport(new TreeMap<>(Map.of("web", new EndpointReport.GroupResults(setIndex, findings)))),
                 nowNanos());
     }
 
@@ -180,7 +180,7 @@ class EndpointVotingTest {
         report("m1", "a", "b");
         report("m2", "a", "b", "c");
         assertThat(evaluate()).isNull();
-        assertThat(arbiter.findingsOf(webGroup(), "c", nowNanos()))
+        assertThat(arbiter.checkResults(webGroup(), "c", nowNanos()))
                 .containsEntry("m1", new EndpointReport.CheckResult(false, "refused"))
                 .containsEntry("m2", new EndpointReport.CheckResult(true, "connected"))
                 .containsEntry("m3", null);

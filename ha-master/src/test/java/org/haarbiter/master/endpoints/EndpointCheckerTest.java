@@ -127,8 +127,8 @@ class EndpointCheckerTest {
     }
 
     private EndpointReport.@Nullable CheckResult latestResult() {
-        EndpointReport.GroupFindings group = report().groups().get("web");
-        return group == null ? null : group.findings().get("a");
+        EndpointReport.GroupResults group = report().groups().get("web");
+        return group == null ? null : group.results().get("a");
     }
 
     /** What it finds when it has as much time as a busy machine may need. */
@@ -436,12 +436,12 @@ class EndpointCheckerTest {
         EndpointCheck check = check(Kind.TCP, port);
         runCheckWithOwnTimeout(check);
         configure(check, 7);
-        EndpointReport.GroupFindings group =
+        EndpointReport.GroupResults group =
                 Objects.requireNonNull(report().groups().get("web"));
         assertThat(group.setIndex()).isEqualTo(7);
-        assertThat(group.findings()).containsKey("a");
+        assertThat(group.results()).containsKey("a");
         configure(check(Kind.HTTP, port), 8);
-        assertThat(Objects.requireNonNull(report().groups().get("web")).findings())
+        assertThat(Objects.requireNonNull(report().groups().get("web")).results())
                 .isEmpty();
         checker.setEndpoints(new TreeMap<>());
         assertThat(report().groups()).isEmpty();

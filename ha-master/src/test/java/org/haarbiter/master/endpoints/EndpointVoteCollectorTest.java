@@ -63,7 +63,7 @@ class EndpointVoteCollectorTest {
     private void respond(String master, boolean healthy) {
         EndpointReport report = new EndpointReport(new TreeMap<>(Map.of(
                 "web",
-                new EndpointReport.GroupFindings(
+                new EndpointReport.GroupResults(
                         1, new TreeMap<>(Map.of("a", new EndpointReport.CheckResult(healthy, "tried")))))));
         // As it crosses the wire.
         Objects.requireNonNull(responses.remove(master))

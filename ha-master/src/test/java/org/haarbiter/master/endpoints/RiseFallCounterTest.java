@@ -31,7 +31,7 @@ class RiseFallCounterTest {
     @Test
     void flappingDoesNotChangeState() {
         assertThat(healthAfter("ynnynnynnyn")).isEqualTo("YYYYYYYYYYY");
-        assertThat(counter.oppositeStreak()).isEqualTo(1);
+        assertThat(counter.consecutiveOpposite()).isEqualTo(1);
         assertThat(healthAfter("nn")).isEqualTo("YN");
         assertThat(healthAfter("ynynyn")).isEqualTo("NNNNNN");
     }

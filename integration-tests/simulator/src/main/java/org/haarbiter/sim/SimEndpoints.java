@@ -197,7 +197,7 @@ final class SimEndpoints {
             }
         });
         return new EndpointReport(
-                new TreeMap<>(Map.of(GROUP, new EndpointReport.GroupFindings(state.setIndex, results))));
+                new TreeMap<>(Map.of(GROUP, new EndpointReport.GroupResults(state.setIndex, results))));
     }
 
     // ---- truth

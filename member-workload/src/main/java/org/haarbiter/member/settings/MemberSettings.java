@@ -80,7 +80,7 @@ public record MemberSettings(
     public static final String STREAM = "stream";
 
     private static final int MAX_RATE = 1_000_000;
-    private static final HostPort UNUSED_ADDRESS = new HostPort("nowhere", 1);
+    private static final HostPort UNUSED_ADDRESS = new HostPort("unused", 1);
     private static final Pattern RANGE = Pattern.compile("(\\d{1,4})-(\\d{1,4})");
     private static final Pattern SERIES = Pattern.compile("[A-Za-z0-9.-]{0,200}\\{}[A-Za-z0-9.-]{0,200}");
     private static final Pattern SCHEMA = Pattern.compile("[A-Za-z0-9_]{1,40}");

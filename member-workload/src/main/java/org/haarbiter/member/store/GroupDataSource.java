@@ -131,7 +131,7 @@ final class GroupDataSource implements DataSource {
      */
     private Connection connectUnlessMoved(String url, Properties properties) throws SQLException {
         CompletableFuture<Connection> future = new CompletableFuture<>();
-        DaemonThreads.create("connects", () -> {
+        DaemonThreads.create("connection-opener", () -> {
                     try {
                         Connection connection = DriverManager.getConnection(url, properties);
                         if (!future.complete(connection)) {

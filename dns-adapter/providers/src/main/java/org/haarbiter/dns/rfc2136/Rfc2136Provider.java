@@ -46,7 +46,7 @@ import org.xbill.DNS.Update;
 public final class Rfc2136Provider implements DnsProvider {
 
     /** A prerequisite that never holds, because a non-numeric epoch is never written. */
-    private static final PublishedState IMPOSSIBLE_STATE = new PublishedState("trial", 0, Set.of());
+    private static final PublishedState IMPOSSIBLE_STATE = new PublishedState("update-check", 0, Set.of());
 
     private static final int WARM_UP_ROUNDS = 20;
     private static final long WARM_UP_NANOS = 500_000_000L;

@@ -39,7 +39,7 @@ final class FakeDnsServer implements AutoCloseable {
                 return true;
             }
             for (Record record : message.getSection(Section.PREREQ)) {
-                if (isUpdate() && record.rdataToString().contains("trial")) {
+                if (isUpdate() && record.rdataToString().contains("update-check")) {
                     return true;
                 }
             }

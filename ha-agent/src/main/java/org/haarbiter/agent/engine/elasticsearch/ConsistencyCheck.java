@@ -84,7 +84,7 @@ final class ConsistencyCheck {
         this.storedMismatch = storedMismatch;
         this.indexComparison = new IndexComparison(settings, this.client, primary);
         this.progress = unverified("The comparison is starting.", "");
-        this.thread = new Thread(this::run, "compare-with-primary");
+        this.thread = new Thread(this::run, "consistency-check");
         thread.setDaemon(true);
         thread.start();
     }

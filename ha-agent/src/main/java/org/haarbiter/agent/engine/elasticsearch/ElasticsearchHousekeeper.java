@@ -69,7 +69,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         this.settings = settings;
         this.client = client;
         this.executor = Executors.newSingleThreadExecutor(task -> {
-            Thread thread = new Thread(task, "elasticsearch-upkeep");
+            Thread thread = new Thread(task, "elasticsearch-housekeeper");
             thread.setDaemon(true);
             return thread;
         });

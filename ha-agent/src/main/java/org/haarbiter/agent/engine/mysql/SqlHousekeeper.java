@@ -30,7 +30,7 @@ final class SqlHousekeeper {
     private final UnmanagedChannels unmanagedChannels;
     private final RebuildCoordinator rebuilds;
     private final ReconnectingMysqlConnection checkConnection;
-    private final Thread thread = new Thread(this::runHousekeeping, "keep-sessions");
+    private final Thread thread = new Thread(this::runHousekeeping, "sql-housekeeper");
     private volatile boolean closed;
     private volatile boolean responsive;
 

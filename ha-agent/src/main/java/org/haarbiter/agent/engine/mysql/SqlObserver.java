@@ -173,8 +173,8 @@ final class SqlObserver implements AutoCloseable {
                             + status.receiverError().replaceFirst("[. ]*This was attempt \\d+/\\d+.*", "") + ").",
                     "Check that the source is running, is reachable and accepts the replication account."));
         }
-        ProblemCollector frequentResults = configChecker.frequentFindings();
-        ProblemCollector slowResults = configChecker.slowFindings();
+        ProblemCollector frequentResults = configChecker.frequentResults();
+        ProblemCollector slowResults = configChecker.slowResults();
         if (status != null) {
             problems.addAll(sourceChecker.driftFrom(status.source()));
         }

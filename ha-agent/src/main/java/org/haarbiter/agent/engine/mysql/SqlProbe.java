@@ -46,7 +46,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     /** True if the process started while this agent was watching, and has not accepted a connection of the probe yet. */
     private boolean starting;
 
-    /** Receives the probe's findings, on the probe thread. */
+    /** Receives the probe's results, on the probe thread. */
     interface Listener {
         /** Called when the monitor has moved to another server process, before that process is watched for its exit. */
         void onNewProcess();

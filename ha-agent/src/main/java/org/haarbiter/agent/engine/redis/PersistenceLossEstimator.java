@@ -30,7 +30,7 @@ final class PersistenceLossEstimator {
      */
     private static final long ACCEPTED_NANOS = 5_000_000_000L;
 
-    private static final String NO_AOF = "nothing";
+    private static final String NO_AOF = "no-aof";
 
     /**
      * The recorded state of one server process.

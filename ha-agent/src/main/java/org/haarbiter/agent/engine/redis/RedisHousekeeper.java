@@ -104,7 +104,7 @@ final class RedisHousekeeper implements AutoCloseable {
         this.canary = directory == null
                 ? null
                 : new DiskCanary(directory, settings.timeouts().diskTimeoutMillis(), this::isAdopted);
-        this.thread = new Thread(this::run, "keep-connections");
+        this.thread = new Thread(this::run, "redis-housekeeper");
         thread.setDaemon(true);
     }
 

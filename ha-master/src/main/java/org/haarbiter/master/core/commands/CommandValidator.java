@@ -231,7 +231,7 @@ public final class CommandValidator {
         if (group != null) {
             TreeSet<String> members = new TreeSet<>(group.members().keySet());
             members.addAll(snapshot.reports().keySet());
-            String stillActive = whyStillActive(snapshot, members);
+            String stillActive = stillActiveReason(snapshot, members);
             return stillActive != null
                     ? CommandOutcome.rejected("group '" + name + "' cannot be deleted: " + stillActive)
                     : CommandOutcome.accepted(
@@ -259,7 +259,7 @@ public final class CommandValidator {
      * The reason why the members cannot be considered gone: their agents are reporting or have not timed out yet. Null
      * if they are gone.
      */
-    static @Nullable String whyStillActive(GroupSnapshot snapshot, SortedSet<String> members) {
+    static @Nullable String stillActiveReason(GroupSnapshot snapshot, SortedSet<String> members) {
         List<String> reporting = members.stream().filter(snapshot::isFresh).toList();
         if (!reporting.isEmpty()) {
             return (reporting.size() == 1 ? "the agent of " : "agents of ") + String.join(", ", reporting)

@@ -50,7 +50,7 @@ final class MemberCommands {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
-        String stillActive = CommandValidator.whyStillActive(snapshot, new TreeSet<>(List.of(name)));
+        String stillActive = CommandValidator.stillActiveReason(snapshot, new TreeSet<>(List.of(name)));
         if (stillActive != null) {
             return CommandOutcome.rejected(name + " cannot be removed: " + stillActive);
         }

@@ -92,7 +92,7 @@ final class MoveCommands {
                     "the move of group '" + snapshot.name() + "' is cancelled: it remains managed by cluster "
                             + snapshot.ownerCluster());
         }
-        String stillActive = CommandValidator.whyStillActive(
+        String stillActive = CommandValidator.stillActiveReason(
                 snapshot, new TreeSet<>(snapshot.reports().keySet()));
         return stillActive != null
                 ? CommandOutcome.rejected(

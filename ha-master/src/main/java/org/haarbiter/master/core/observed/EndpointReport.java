@@ -11,7 +11,7 @@ import org.haarbiter.master.core.state.EndpointGroup;
  *
  * @param groups the results by endpoint group; a group that the master does not know yet is absent
  */
-public record EndpointReport(SortedMap<String, GroupFindings> groups) {
+public record EndpointReport(SortedMap<String, GroupResults> groups) {
 
     /** Copies the groups. */
     public EndpointReport {
@@ -23,12 +23,12 @@ public record EndpointReport(SortedMap<String, GroupFindings> groups) {
      *
      * @param setIndex {@link EndpointGroup#setIndex} of the group as it was checked; the results do not apply to
      *     another version
-     * @param findings the results by endpoint; an endpoint without a recent result is absent
+     * @param results the results by endpoint; an endpoint without a recent result is absent
      */
-    public record GroupFindings(long setIndex, SortedMap<String, CheckResult> findings) {
-        /** Copies the findings. */
-        public GroupFindings {
-            findings = Collections.unmodifiableSortedMap(new TreeMap<>(findings));
+    public record GroupResults(long setIndex, SortedMap<String, CheckResult> results) {
+        /** Copies the results. */
+        public GroupResults {
+            results = Collections.unmodifiableSortedMap(new TreeMap<>(results));
         }
     }
 

@@ -66,21 +66,21 @@ public final class EndpointVotes {
     }
 
     /** Each master's current check result for an endpoint; null for a master without one. */
-    public SortedMap<String, EndpointReport.@Nullable CheckResult> findingsOf(
+    public SortedMap<String, EndpointReport.@Nullable CheckResult> checkResults(
             EndpointGroup group, String endpoint, long nowNanos) {
-        TreeMap<String, EndpointReport.@Nullable CheckResult> findings = new TreeMap<>();
+        TreeMap<String, EndpointReport.@Nullable CheckResult> results = new TreeMap<>();
         for (String master : voters()) {
             Vote vote = votes.get(master);
-            EndpointReport.GroupFindings groupFindings = vote == null || nowNanos - vote.requestedNanos() > voteTtlNanos
+            EndpointReport.GroupResults groupResults = vote == null || nowNanos - vote.requestedNanos() > voteTtlNanos
                     ? null
                     : vote.report().groups().get(group.name());
-            findings.put(
+            results.put(
                     master,
-                    groupFindings == null || groupFindings.setIndex() != group.setIndex()
+                    groupResults == null || groupResults.setIndex() != group.setIndex()
                             ? null
-                            : groupFindings.findings().get(endpoint));
+                            : groupResults.results().get(endpoint));
         }
-        return findings;
+        return results;
     }
 
     /** The verdicts that change an endpoint's health, by group and endpoint; empty if there are none. */
@@ -92,7 +92,7 @@ public final class EndpointVotes {
             TreeMap<String, EndpointGroup.HealthVerdict> groupVerdicts = new TreeMap<>();
             group.endpoints().forEach((endpoint, checked) -> {
                 EndpointGroup.HealthVerdict verdict =
-                        evaluate(checked.state().health(), findingsOf(group, endpoint, nowNanos));
+                        evaluate(checked.state().health(), checkResults(group, endpoint, nowNanos));
                 if (verdict != null) {
                     groupVerdicts.put(endpoint, verdict);
                 }
@@ -109,12 +109,12 @@ public final class EndpointVotes {
     }
 
     private EndpointGroup.@Nullable HealthVerdict evaluate(
-            CheckedEndpoint.Health currentHealth, SortedMap<String, EndpointReport.@Nullable CheckResult> findings) {
+            CheckedEndpoint.Health currentHealth, SortedMap<String, EndpointReport.@Nullable CheckResult> results) {
         List<String> healthy = new ArrayList<>();
         List<String> unhealthy = new ArrayList<>();
-        findings.forEach((master, finding) -> {
-            if (finding != null) {
-                (finding.healthy() ? healthy : unhealthy).add(master + ": " + finding.detail());
+        results.forEach((master, result) -> {
+            if (result != null) {
+                (result.healthy() ? healthy : unhealthy).add(master + ": " + result.detail());
             }
         });
         if (unhealthy.size() >= quorum()) {

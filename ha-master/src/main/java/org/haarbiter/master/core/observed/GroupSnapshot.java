@@ -374,7 +374,7 @@ public record GroupSnapshot(
      *
      * @param candidate a member of a group with stream positions
      */
-    public boolean knowsEndOfStream(ReceivedReport candidate) {
+    public boolean hasReadEndOfStream(ReceivedReport candidate) {
         long lastSeenMillis = candidate.report().sourceLastSeenMillis();
         return lastSeenMillis >= 0 && candidate.arrivedNanos() - Timeouts.nanos(lastSeenMillis) > fencedSinceNanos();
     }

@@ -64,7 +64,7 @@ public final class CandidateSelector {
      * @param candidates the most advanced of them that may be promoted
      * @param oldPrimary the old primary, if it may be promoted again
      * @param returnedMember a member that was out of sync and may be promoted
-     * @param wantsOtherPrimary see {@link #wantsOtherPrimary}
+     * @param requiresOtherPrimary see {@link #requiresOtherPrimary}
      */
     private record Selection(
             Phase.Sealing sealing,
@@ -72,7 +72,7 @@ public final class CandidateSelector {
             List<ReceivedReport> candidates,
             @Nullable ReceivedReport oldPrimary,
             @Nullable ReceivedReport returnedMember,
-            boolean wantsOtherPrimary) {}
+            boolean requiresOtherPrimary) {}
 
     /** Step 1: waits for the replicas to be sealed. */
     private static Verdict awaitSeals(GroupSnapshot snapshot, Phase.Sealing original) {
@@ -111,7 +111,7 @@ public final class CandidateSelector {
         if (!unsealed.isEmpty() && snapshot.phaseNanos() < Timeouts.nanos(waitMillis)) {
             return new Block("waiting for " + String.join(", ", unsealed) + " to be sealed");
         }
-        return selectAmongSealed(snapshot, sealing, sealed, wantsOtherPrimary(snapshot, sealing, !unsealed.isEmpty()));
+        return selectAmongSealed(snapshot, sealing, sealed, requiresOtherPrimary(snapshot, sealing, !unsealed.isEmpty()));
     }
 
     /**
@@ -120,7 +120,7 @@ public final class CandidateSelector {
      *
      * @param sealPending true if a running replica is not sealed yet
      */
-    private static boolean wantsOtherPrimary(GroupSnapshot snapshot, Phase.Sealing sealing, boolean sealPending) {
+    private static boolean requiresOtherPrimary(GroupSnapshot snapshot, Phase.Sealing sealing, boolean sealPending) {
         Timeouts timeouts = snapshot.timeouts();
         if (sealing.trigger() == Trigger.PRIMARY_ISOLATED) {
             return sealPending && snapshot.phaseNanos() < Timeouts.nanos(IsolatedPrimaryRule.CONFIRMATION_MILLIS);
@@ -138,10 +138,10 @@ public final class CandidateSelector {
      * until it is fenced.
      */
     private static Verdict selectAmongSealed(
-            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed, boolean wantsOtherPrimary) {
+            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed, boolean requiresOtherPrimary) {
         Group group = snapshot.adopted();
         List<ReceivedReport> candidates = new ArrayList<>();
-        ReceivedReport oldPrimary = wantsOtherPrimary ? null : LosslessProof.eligibleOldPrimary(snapshot, sealed);
+        ReceivedReport oldPrimary = requiresOtherPrimary ? null : LosslessProof.eligibleOldPrimary(snapshot, sealed);
         boolean preferOldPrimary = sealing.trigger() == Trigger.PRIMARY_RESTARTED;
         if (oldPrimary != null
                 && CandidateFilter.isEligible(snapshot, oldPrimary, sealing)
@@ -170,13 +170,13 @@ public final class CandidateSelector {
                     sealed,
                     "data loss accepted by an operator; " + fenceProof + describeLoss(snapshot, requested));
         }
-        Selection selection = new Selection(sealing, sealed, candidates, oldPrimary, returnedMember, wantsOtherPrimary);
+        Selection selection = new Selection(sealing, sealed, candidates, oldPrimary, returnedMember, requiresOtherPrimary);
         if (group.isLosslessByAcks() && !sealing.acceptDataLoss()) {
             return selectByAcks(snapshot, selection, fenceProof);
         }
         if (fenceProof == null) {
             return new Block(group.primary() + " is not yet known to be fenced; "
-                    + OldPrimaryFenceCheck.whyMayBeWritable(snapshot));
+                    + OldPrimaryFenceCheck.mayBeWritableReason(snapshot));
         }
         return selectByPositions(snapshot, selection, fenceProof);
     }
@@ -266,7 +266,7 @@ public final class CandidateSelector {
             return select(
                     snapshot, returnedMember, returnedMember.received(), sealed, RETURNED_PROOF + "; " + fenceProof);
         }
-        Verdict recovery = selection.wantsOtherPrimary() ? null : FullRestartRecovery.check(snapshot, sealing, sealed);
+        Verdict recovery = selection.requiresOtherPrimary() ? null : FullRestartRecovery.check(snapshot, sealing, sealed);
         if (recovery != null) {
             return recovery;
         }
@@ -286,7 +286,7 @@ public final class CandidateSelector {
         }
         if (group.durability() == Durability.LOSSLESS && !sealing.acceptDataLoss() && !candidates.isEmpty()) {
             List<ReceivedReport> atEndOfStream =
-                    candidates.stream().filter(snapshot::knowsEndOfStream).toList();
+                    candidates.stream().filter(snapshot::hasReadEndOfStream).toList();
             if (atEndOfStream.isEmpty()) {
                 return new Block(
                         "cannot prove that no write is lost: "
@@ -341,7 +341,7 @@ public final class CandidateSelector {
         Phase.Sealing sealing = selection.sealing();
         List<ReceivedReport> sealed = selection.sealed();
         ReceivedReport oldPrimary = selection.oldPrimary();
-        if (selection.wantsOtherPrimary()) {
+        if (selection.requiresOtherPrimary()) {
             return new Block("an operator requested a primary other than " + group.primary() + ", but "
                     + noCandidateReason(sealed));
         }

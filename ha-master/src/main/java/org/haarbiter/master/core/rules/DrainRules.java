@@ -61,7 +61,7 @@ final class DrainRules {
         ReceivedReport best = CandidateRanking.best(snapshot, ready);
         if (group.durability() == Durability.LOSSLESS && group.positionKind().streamed()) {
             // The last acknowledged writes may exist only in the stream.
-            return snapshot.knowsEndOfStream(best)
+            return snapshot.hasReadEndOfStream(best)
                     ? CandidateSelector.select(
                             snapshot,
                             best,

@@ -12,7 +12,7 @@ final class OldPrimaryFenceCheck {
     private OldPrimaryFenceCheck() {}
 
     /** The reason why the old primary may be writable, for use when {@link #fenceProof} returns null. */
-    static String whyMayBeWritable(GroupSnapshot snapshot) {
+    static String mayBeWritableReason(GroupSnapshot snapshot) {
         String primary = snapshot.adopted().primary();
         String unleasedWriter = snapshot.neverLeasedReason();
         if (unleasedWriter != null) {

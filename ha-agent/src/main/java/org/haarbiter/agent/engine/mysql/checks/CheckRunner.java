@@ -14,7 +14,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs configuration checks so that a failing check hides no other. A failed check keeps its last findings, and the
+ * Runs configuration checks so that a failing check hides no other. A failed check keeps its last results, and the
  * failure is reported too. A timeout is reported only from the second consecutive one. Confined to one thread.
  */
 public final class CheckRunner implements AutoCloseable {
@@ -37,9 +37,9 @@ public final class CheckRunner implements AutoCloseable {
 
     /** The state of one check for the current server process. */
     private static final class CheckState {
-        /** The findings of the last run that finished; null if none did. */
+        /** The results of the last run that finished; null if none did. */
         @Nullable
-        ProblemCollector findings;
+        ProblemCollector results;
 
         /** The session that still waits for this check's query. The check is not sent again meanwhile, so sessions cannot pile up. */
         @Nullable
@@ -72,7 +72,7 @@ public final class CheckRunner implements AutoCloseable {
         this.connection = new ReconnectingMysqlConnection(settings);
     }
 
-    /** Starts a round of checks. The findings are discarded if the server process has changed. */
+    /** Starts a round of checks. The results are discarded if the server process has changed. */
     void startRound(ServerProcess process) {
         if (process != server) {
             close();
@@ -112,7 +112,7 @@ public final class CheckRunner implements AutoCloseable {
                 state.pendingConnection.drainPending(process, System.nanoTime());
                 state.closePending();
             }
-            state.findings = connection.withSession(process, deadline, session -> {
+            state.results = connection.withSession(process, deadline, session -> {
                 ProblemCollector found = new ProblemCollector();
                 check.run(session, deadline, found);
                 return found;
@@ -134,25 +134,25 @@ public final class CheckRunner implements AutoCloseable {
             if (!timeout || state.timedOut) {
                 state.failure = problemFactory.apply(subject, e);
                 // A replica that was checked before must not lose its eligibility only because it is overloaded.
-                state.blocksPromotion = blocking && (!timeout || state.findings == null);
+                state.blocksPromotion = blocking && (!timeout || state.results == null);
             }
             state.timedOut = timeout;
             return false;
         }
     }
 
-    /** True if a check of this round has timed out, and has no findings from an earlier round. */
+    /** True if a check of this round has timed out, and has no results from an earlier round. */
     boolean isIncomplete() {
         return states.values().stream()
-                .anyMatch(state -> state.inCurrentRound && state.timedOut && state.findings == null);
+                .anyMatch(state -> state.inCurrentRound && state.timedOut && state.results == null);
     }
 
-    /** The findings and failures of this round's checks. */
-    ProblemCollector findings() {
+    /** The results and failures of this round's checks. */
+    ProblemCollector results() {
         ProblemCollector all = new ProblemCollector();
         for (CheckState state : states.values()) {
-            if (state.inCurrentRound && state.findings != null) {
-                all.addAll(state.findings);
+            if (state.inCurrentRound && state.results != null) {
+                all.addAll(state.results);
             }
             if (state.inCurrentRound && state.failure != null) {
                 all.add(state.blocksPromotion, state.failure);

@@ -49,8 +49,8 @@ public final class ConfigChecker implements AutoCloseable {
     /** The configuration at the previous check; null before the first. Confined to the housekeeping thread. */
     private @Nullable ConfigSnapshot previousConfig;
 
-    private volatile ProblemCollector frequentFindings = new ProblemCollector();
-    private volatile ProblemCollector slowFindings = new ProblemCollector();
+    private volatile ProblemCollector frequentResults = new ProblemCollector();
+    private volatile ProblemCollector slowResults = new ProblemCollector();
 
     /** The checks that depend on the state of one engine. */
     public interface EngineChecks {
@@ -82,20 +82,20 @@ public final class ConfigChecker implements AutoCloseable {
         return config;
     }
 
-    public ProblemCollector frequentFindings() {
-        return frequentFindings;
+    public ProblemCollector frequentResults() {
+        return frequentResults;
     }
 
-    public ProblemCollector slowFindings() {
-        return slowFindings;
+    public ProblemCollector slowResults() {
+        return slowResults;
     }
 
     /** Discards the results, because the server has a new process. */
     public void reset() {
         loginProblem = null;
         config = ConfigSnapshot.UNKNOWN;
-        frequentFindings = new ProblemCollector();
-        slowFindings = new ProblemCollector();
+        frequentResults = new ProblemCollector();
+        slowResults = new ProblemCollector();
     }
 
     /** True if a slow check has timed out without an earlier result, so that {@link #runSlowChecks} should be repeated soon. */
@@ -103,7 +103,7 @@ public final class ConfigChecker implements AutoCloseable {
         return slowChecks.isIncomplete();
     }
 
-    /** Checks the server's dynamic settings. If the agent cannot log in, the earlier findings are kept. */
+    /** Checks the server's dynamic settings. If the agent cannot log in, the earlier results are kept. */
     public void runFrequentChecks(ServerProcess server) throws MysqlException {
         frequentChecks.startRound(server);
         try {
@@ -116,10 +116,10 @@ public final class ConfigChecker implements AutoCloseable {
             LOG.debug("checking the server's dynamic settings", e);
             return;
         }
-        ProblemCollector found = frequentChecks.findings();
+        ProblemCollector found = frequentChecks.results();
         diskMonitor.problems().forEach(found::addProblem);
         if (local.monitor().server() == server) {
-            frequentFindings = found;
+            frequentResults = found;
         }
     }
 
@@ -147,7 +147,7 @@ public final class ConfigChecker implements AutoCloseable {
             ConfigSnapshot snapshot = checkAccountsAndTables();
             if (local.monitor().server() == server) {
                 loginProblem = null;
-                slowFindings = slowChecks.findings();
+                slowResults = slowChecks.results();
                 if (snapshot != null) {
                     // Agents check at different times, so replicas may not yet have reported a recent change.
                     config = previousConfig == null ? snapshot : snapshot.settledSince(previousConfig);

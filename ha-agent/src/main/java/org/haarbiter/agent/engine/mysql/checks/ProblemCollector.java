@@ -75,7 +75,7 @@ public final class ProblemCollector {
         (isBlocker ? blockers : problems).add(problem);
     }
 
-    /** Adds the findings of another check. */
+    /** Adds the results of another check. */
     public void addAll(ProblemCollector other) {
         blockers.addAll(other.blockers);
         problems.addAll(other.problems);

@@ -55,13 +55,13 @@ public final class BackupServer implements AutoCloseable {
     private final @Nullable TlsContext tls;
     private final ConnectionLimits limits = new ConnectionLimits("backup", MAX_CLIENTS, MAX_CLIENTS_PER_ADDRESS);
     private final ExecutorService executor = Executors.newCachedThreadPool(task -> {
-        Thread thread = new Thread(task, "copy");
+        Thread thread = new Thread(task, "backup-sender");
         thread.setDaemon(true);
         return thread;
     });
     private final Semaphore transferSlot = new Semaphore(1);
-    private final Thread acceptThread = new Thread(this::run, "backup-port");
-    private final Thread watchdogThread = new Thread(this::enforceTimeouts, "copy-watch");
+    private final Thread acceptThread = new Thread(this::run, "backup-listener");
+    private final Thread watchdogThread = new Thread(this::enforceTimeouts, "backup-watchdog");
     private volatile boolean closed;
     private volatile @Nullable Problem unavailable;
     private volatile @Nullable ServerSocket serverSocket;
@@ -226,9 +226,9 @@ public final class BackupServer implements AutoCloseable {
         }
         transfer.connection.send(BackupConnection.TOTAL_SIZE, String.valueOf(estimateSize(settings.dataDirectory())));
         transfer.connection.send(BackupConnection.BINLOG_STATE, binlogState);
-        Path optionFile = settings.rebuild().stateDirectory().resolve("copy.cnf");
-        Path workDirectory = settings.rebuild().stateDirectory().resolve("copy");
-        Path errorLog = ExternalTools.createTempFile("copy");
+        Path optionFile = settings.rebuild().stateDirectory().resolve("mariadb-backup.cnf");
+        Path workDirectory = settings.rebuild().stateDirectory().resolve("mariadb-backup");
+        Path errorLog = ExternalTools.createTempFile("backup");
         try {
             Files.createDirectories(workDirectory);
             writeOptions(optionFile);

@@ -300,7 +300,7 @@ public final class MariadbBackupRestore {
                             LOG.warn("cannot abort a backup that timed out", e);
                         }
                     },
-                    "copy-deadline");
+                    "restore-timeout");
             thread.setDaemon(true);
             thread.start();
         }

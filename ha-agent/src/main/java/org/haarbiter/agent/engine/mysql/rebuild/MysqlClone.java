@@ -219,7 +219,7 @@ public final class MysqlClone {
             }
             long now = System.nanoTime();
             Stage stage = readStage();
-            if (stage == null || !stage.isCopying() || stage.doneBytes() != lastBytes) {
+            if (stage == null || !stage.isCloning() || stage.doneBytes() != lastBytes) {
                 lastProgressNanos = now;
                 lastBytes = stage == null ? -1 : stage.doneBytes();
             }
@@ -237,7 +237,7 @@ public final class MysqlClone {
     }
 
     private record Stage(String name, long doneBytes, long totalBytes) {
-        boolean isCopying() {
+        boolean isCloning() {
             return name.endsWith("COPY");
         }
     }

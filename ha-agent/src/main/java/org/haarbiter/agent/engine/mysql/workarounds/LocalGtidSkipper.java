@@ -94,7 +94,7 @@ public final class LocalGtidSkipper {
     private static boolean isHarmless(
             ExternalTools tools, MariadbErrantTransactions errant, String serverId, List<Path> logs, long deadline)
             throws EngineException, IOException {
-        Path directory = Files.createTempDirectory("ha-agent-own-");
+        Path directory = Files.createTempDirectory("ha-agent-local-gtids-");
         try {
             Path file = new ErrantTransactionExporter(tools, errant)
                     .export(serverId, logs, directory, deadline)
