@@ -1,7 +1,6 @@
 package org.haarbiter.dns;
 
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -16,45 +15,31 @@ public interface DnsProvider extends AutoCloseable {
     String name();
 
     /**
-     * Replaces a group's records if, and only if, the zone's epoch for the group is not newer. The update is idempotent
-     * and atomic: all records and the epoch change, or nothing does.
-     */
-    PublishOutcome publish(DesiredRecords desired, Duration timeout);
-
-    /**
-     * Publishes several groups, each conditional on its own epoch, so that one failing group does not block the others.
-     * A provider may batch them; this default sends them sequentially.
+     * Replaces each group's records if, and only if, the zone's epoch for that group is not newer. A group's update is
+     * idempotent and atomic: all its records and its epoch change, or nothing does. One failing group does not block
+     * the others.
      *
      * @param timeout the timeout for all groups together
      * @return one outcome per group, in input order
      */
-    default List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        List<PublishOutcome> outcomes = new ArrayList<>();
-        for (DesiredRecords groupRecords : desired) {
-            outcomes.add(publish(groupRecords, remainingTime(deadline)));
-        }
-        return outcomes;
+    List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout);
+
+    /** Publishes a single group. */
+    default PublishOutcome publish(DesiredRecords desired, Duration timeout) {
+        return publish(List.of(desired), timeout).get(0);
     }
 
     /**
-     * Queries all authoritative servers of the zone in parallel; returns one result per server, in configured order.
-     */
-    List<VerificationResult> readBack(DesiredRecords desired, Duration timeout);
-
-    /**
-     * Reads back the records of several groups.
+     * Queries all authoritative servers of the zone in parallel.
      *
      * @param timeout the timeout for all groups together
-     * @return the per-server results of each group, in input order
+     * @return for each group, in input order, one result per server, in configured order
      */
-    default List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        List<List<VerificationResult>> results = new ArrayList<>();
-        for (DesiredRecords groupRecords : desired) {
-            results.add(readBack(groupRecords, remainingTime(deadline)));
-        }
-        return results;
+    List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout);
+
+    /** Reads back a single group. */
+    default List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
+        return readBack(List.of(desired), timeout).get(0);
     }
 
     /**
@@ -71,10 +56,6 @@ public interface DnsProvider extends AutoCloseable {
                 ProblemCode.DNS_CHECK_FAILED,
                 Problem.withPeriod("A DNS update would fail: " + reason),
                 "Fix the DNS server or the 'dns' settings before the next switch.");
-    }
-
-    private static Duration remainingTime(long deadlineNanos) {
-        return Duration.ofNanos(Math.max(1, deadlineNanos - System.nanoTime()));
     }
 
     @Override

@@ -62,8 +62,6 @@ final class LibC {
 
     static native int poll(Pointer fds, long count, int timeoutMillis) throws LastErrorException;
 
-    static native int shutdown(int fd, int how) throws LastErrorException;
-
     static native int close(int fd) throws LastErrorException;
 
     static native int getpid() throws LastErrorException;

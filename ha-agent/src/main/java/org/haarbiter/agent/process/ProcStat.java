@@ -83,10 +83,6 @@ final class ProcStat {
         return startTicks;
     }
 
-    long threads() {
-        return threads;
-    }
-
     /** True if the process is stopped (SIGSTOP), or is being traced. */
     boolean isStopped() {
         return state == 'T' || state == 't';

@@ -11,7 +11,7 @@ import java.nio.file.Path;
 
 /**
  * A Unix socket connection to the local server, with a timeout on every wait and access to the peer's pid. The JDK's
- * socket has neither. Not thread-safe, except for {@link #shutdown}.
+ * socket has neither. Not thread-safe.
  *
  * <p>This class uses JNA, which the agent needs anyway for pidfds and netlink. junixsocket 2.10.1 also provides the
  * peer's pid, but its first connection loads a second native library, 270 classes and 3.6 MB of resident memory, and
@@ -144,18 +144,6 @@ public final class UnixSocket implements AutoCloseable {
             }
             if (deadlineNanos - System.nanoTime() <= 0) {
                 return false;
-            }
-        }
-    }
-
-    /** Unblocks any thread that is waiting on this socket. */
-    public synchronized void shutdown() {
-        if (!closed) {
-            try {
-                LibC.shutdown(fd, 2);
-            } catch (LastErrorException e) {
-                // The peer has already disconnected, which ends the wait anyway.
-                return;
             }
         }
     }

@@ -26,7 +26,6 @@ class ProcStatTest {
         // 0x400000 is PF_RANDOMIZE, 0x40 PF_FORKNOEXEC: neither says anything about an end.
         assertThat(stat.exitReason()).isNull();
         assertThat(stat.startTicks()).isEqualTo(987654);
-        assertThat(stat.threads()).isEqualTo(38);
     }
 
     @Test

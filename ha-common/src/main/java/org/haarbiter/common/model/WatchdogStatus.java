@@ -31,10 +31,5 @@ public record WatchdogStatus(Kind kind, int withinMillis) {
          * lease.
          */
         ALWAYS;
-
-        /** Whether both an agent exit and an agent hang are covered. */
-        public boolean complete() {
-            return compareTo(LATE) >= 0;
-        }
     }
 }

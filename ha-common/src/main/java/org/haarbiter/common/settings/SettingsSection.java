@@ -189,11 +189,6 @@ public final class SettingsSection {
         return required(key, Path.of("?"), "a file path", this::toPath);
     }
 
-    /** An optional path, resolved against the directory of the settings file. The fallback is not resolved. */
-    public Path path(String key, Path fallback) {
-        return optional(key, fallback, "a file path", this::toPath);
-    }
-
     /** A mapping of strings, in file order; empty if absent. */
     public Map<String, String> stringMap(String key) {
         SettingsSection section = section(key);

@@ -31,7 +31,6 @@ import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
-import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.AuditEvent;
@@ -669,11 +668,6 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     /** Returns the group from the applied state; null if it is unknown. Thread-safe. */
     public @Nullable Group group(String name) {
         return appliedState.group(name);
-    }
-
-    /** The last reports from the group's members, for tests that wait for them. */
-    public CompletableFuture<TreeMap<String, ReceivedReport>> reportsOf(String group) {
-        return query(a -> new TreeMap<>(a.reportsOf(group)));
     }
 
     /** Stops the thread. */

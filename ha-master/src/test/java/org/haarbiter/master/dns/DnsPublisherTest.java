@@ -94,20 +94,10 @@ class DnsPublisherTest {
         }
 
         @Override
-        public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
-            throw new AssertionError("groups come as lists");
-        }
-
-        @Override
         public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
             batchSizes.add(desired.size());
             updatePermits.acquireUninterruptibly();
             return dns.publish(desired, timeout);
-        }
-
-        @Override
-        public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
-            throw new AssertionError("groups come as lists");
         }
 
         @Override

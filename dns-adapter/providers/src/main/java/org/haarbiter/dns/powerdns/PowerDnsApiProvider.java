@@ -82,11 +82,6 @@ public final class PowerDnsApiProvider implements DnsProvider {
         return "powerdns-api " + settings.zone() + " at " + settings.server();
     }
 
-    @Override
-    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
-        return publish(List.of(desired), timeout).get(0);
-    }
-
     /** The records that the API reports for some names. */
     private record FetchedRecords(Map<RecordKey, List<Record>> records, boolean hasSecondaries) {
         RecordComparison compare(GroupRecords desired) {
@@ -331,11 +326,6 @@ public final class PowerDnsApiProvider implements DnsProvider {
             throw new PowerDnsException(
                     e.kind(), "the zone was updated, but its secondaries could not be notified: " + e.message());
         }
-    }
-
-    @Override
-    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
-        return readBack(List.of(desired), timeout).get(0);
     }
 
     @Override

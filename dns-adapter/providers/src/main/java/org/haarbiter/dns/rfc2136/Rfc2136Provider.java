@@ -103,14 +103,6 @@ public final class Rfc2136Provider implements DnsProvider {
      *
      * <p>A name without addresses has its A and AAAA records deleted; other record types are left untouched. An invalid
      * name or address returns {@link Result#REJECTED}. After {@link Result#UNKNOWN}, retry or read back.
-     */
-    @Override
-    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
-        return publish(List.of(desired), timeout).get(0);
-    }
-
-    /**
-     * {@inheritDoc}
      *
      * <p>Groups are packed into as few messages as possible, each applied atomically. DNS allows 65,535 bytes, or about
      * 280 groups with two short names each. Multiple messages are pipelined on one connection.
@@ -123,16 +115,6 @@ public final class Rfc2136Provider implements DnsProvider {
             return Collections.nCopies(desired.size(), closedOutcome);
         }
         return new UpdateBatch(settings, zone, key, interpreter, stateCache, sizeLimit, timeout).run(desired);
-    }
-
-    /**
-     * {@inheritDoc}
-     *
-     * <p>Queries like a client: unsigned, one query per RRset, over UDP with TCP fallback on truncation.
-     */
-    @Override
-    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
-        return readBack(List.of(desired), timeout).get(0);
     }
 
     /**

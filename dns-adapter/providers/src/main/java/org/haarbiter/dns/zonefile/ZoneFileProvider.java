@@ -66,11 +66,6 @@ public final class ZoneFileProvider implements DnsProvider {
         return "file " + settings.file();
     }
 
-    @Override
-    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
-        return publish(List.of(desired), timeout).get(0);
-    }
-
     /**
      * {@inheritDoc}
      *
@@ -147,11 +142,6 @@ public final class ZoneFileProvider implements DnsProvider {
             reloadPending.set(true);
         }
         return error;
-    }
-
-    @Override
-    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
-        return readBack(List.of(desired), timeout).get(0);
     }
 
     /**

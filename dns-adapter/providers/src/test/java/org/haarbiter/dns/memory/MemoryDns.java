@@ -68,6 +68,11 @@ public final class MemoryDns implements DnsProvider {
     }
 
     @Override
+    public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
+        return desired.stream().map(group -> publish(group, timeout)).toList();
+    }
+
+    @Override
     public synchronized PublishOutcome publish(DesiredRecords desired, Duration timeout) {
         if (behavior == Behavior.UNREACHABLE) {
             return new PublishOutcome(Result.UNKNOWN, name() + ": no response");
@@ -106,6 +111,11 @@ public final class MemoryDns implements DnsProvider {
         return behavior == Behavior.DROP_RESPONSES
                 ? new PublishOutcome(Result.UNKNOWN, name() + ": no response")
                 : new PublishOutcome(Result.PUBLISHED, "");
+    }
+
+    @Override
+    public List<List<VerificationResult>> readBack(List<DesiredRecords> desired, Duration timeout) {
+        return desired.stream().map(group -> readBack(group, timeout)).toList();
     }
 
     @Override

@@ -1,6 +1,7 @@
 package org.haarbiter.dns.server;
 
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.dns.DesiredRecords;
@@ -48,13 +49,8 @@ public final class EmbeddedDnsProvider implements DnsProvider {
 
     /** {@inheritDoc} The desired records come from the committed log, so they are already published. */
     @Override
-    public PublishOutcome publish(DesiredRecords desired, Duration timeout) {
-        return new PublishOutcome(PublishOutcome.Result.PUBLISHED, "");
-    }
-
-    @Override
-    public List<VerificationResult> readBack(DesiredRecords desired, Duration timeout) {
-        return readBack(List.of(desired), timeout).get(0);
+    public List<PublishOutcome> publish(List<DesiredRecords> desired, Duration timeout) {
+        return Collections.nCopies(desired.size(), new PublishOutcome(PublishOutcome.Result.PUBLISHED, ""));
     }
 
     @Override

@@ -26,7 +26,6 @@ final class WireFormat {
     static final int REFUSED = 5;
     static final int NOTAUTH = 9;
     static final int BADVERS = 16;
-    static final int BADCOOKIE = 23;
 
     private WireFormat() {}
 

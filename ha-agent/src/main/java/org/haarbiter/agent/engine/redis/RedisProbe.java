@@ -106,10 +106,6 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         replicationErrors.onFullResync();
     }
 
-    boolean sendsAcks() {
-        return sendsAcks;
-    }
-
     void setSendsAcks(boolean enabled) {
         sendsAcks = enabled;
     }

@@ -302,16 +302,7 @@ public final class DnsEntries {
             return removedNames.isEmpty()
                     ? state
                     : state.withoutRemovedEndpoints(
-                            removedNames,
-                            new AuditEvent(
-                                    index,
-                                    timestampMillis,
-                                    removedNames.size() == 1 ? removedNames.first() : "",
-                                    0,
-                                    "endpoint-dns-removed",
-                                    "arbiter",
-                                    "no DNS server has records for " + String.join(", ", removedNames) + " any more",
-                                    new TreeMap<>()));
+                            removedNames, removalEvent(index, timestampMillis, "endpoint-dns-removed", removedNames));
         }
     }
 
@@ -339,16 +330,7 @@ public final class DnsEntries {
             return removedNames.isEmpty()
                     ? state
                     : state.withDnsRemoved(
-                            removedNames,
-                            new AuditEvent(
-                                    index,
-                                    timestampMillis,
-                                    removedNames.size() == 1 ? removedNames.first() : "",
-                                    0,
-                                    "group-dns-removed",
-                                    "arbiter",
-                                    "no DNS server has records for " + String.join(", ", removedNames) + " any more",
-                                    new TreeMap<>()));
+                            removedNames, removalEvent(index, timestampMillis, "group-dns-removed", removedNames));
         }
     }
 
@@ -456,4 +438,10 @@ public final class DnsEntries {
     }
 
     private DnsEntries() {}
+
+    private static AuditEvent removalEvent(long index, long timestampMillis, String kind, TreeSet<String> names) {
+        String message = "no DNS server has records for " + String.join(", ", names) + " any more";
+        String group = names.size() == 1 ? names.first() : "";
+        return new AuditEvent(index, timestampMillis, group, 0, kind, "arbiter", message, new TreeMap<>());
+    }
 }

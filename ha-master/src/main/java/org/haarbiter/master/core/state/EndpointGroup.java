@@ -234,16 +234,6 @@ public record EndpointGroup(
         return Collections.unmodifiableSortedSet(names);
     }
 
-    /** The endpoints that are served only because too few are eligible. */
-    public SortedSet<String> servedAsLastResort() {
-        TreeSet<String> names = new TreeSet<>(served());
-        names.removeIf(endpoint -> {
-            CheckedEndpoint checked = endpoints.get(endpoint);
-            return checked != null && checked.isEligible();
-        });
-        return Collections.unmodifiableSortedSet(names);
-    }
-
     /**
      * The addresses that the name resolves to; never empty.
      *

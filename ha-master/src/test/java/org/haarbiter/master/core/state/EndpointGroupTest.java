@@ -29,7 +29,6 @@ class EndpointGroupTest {
     @Test
     void newGroupServesAllEndpointsUntilChecked() {
         assertThat(threeEndpoints().build().served()).containsExactly("a", "b", "c");
-        assertThat(threeEndpoints().build().servedAsLastResort()).isEmpty();
     }
 
     @Test
@@ -50,7 +49,6 @@ class EndpointGroupTest {
     void allEndpointsStayWhenAllFailAtOnce() {
         EndpointGroup group = threeEndpoints().withHealthy();
         assertThat(group.served()).containsExactly("a", "b", "c");
-        assertThat(group.servedAsLastResort()).containsExactly("a", "b", "c");
     }
 
     @Test
@@ -67,7 +65,6 @@ class EndpointGroupTest {
         assertThat(twoHealthy.served()).containsExactly("a", "b");
         EndpointGroup oneHealthy = EndpointGroupFixture.withHealthy(twoHealthy, "a");
         assertThat(oneHealthy.served()).containsExactly("a", "b");
-        assertThat(oneHealthy.servedAsLastResort()).containsExactly("b");
         EndpointGroup otherHealthy = EndpointGroupFixture.withHealthy(oneHealthy, "c");
         assertThat(otherHealthy.served()).containsExactly("a", "b", "c");
         assertThat(EndpointGroupFixture.withHealthy(otherHealthy, "b", "c").served())

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One session with the server. A statement that times out stays pending, and its response can be awaited again.
- * Deadlines are {@link System#nanoTime} values. Not thread-safe, except for {@link #shutdown}.
+ * Deadlines are {@link System#nanoTime} values. Not thread-safe.
  *
  * <p>Only for the local server's Unix socket; TCP connections use Connector/J. Measured with Connector/J 26.10 over
  * junixsocket, against MariaDB 10.11 and with the agent's JVM flags:
@@ -468,11 +468,6 @@ public final class MysqlConnection implements AutoCloseable {
             eof++;
         }
         return offset >= data.length ? "" : new String(data, offset, eof - offset, StandardCharsets.UTF_8);
-    }
-
-    /** Unblocks any thread that is waiting on this connection. */
-    void shutdown() {
-        transport.shutdown();
     }
 
     @Override

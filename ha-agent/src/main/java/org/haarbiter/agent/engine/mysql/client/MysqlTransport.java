@@ -19,9 +19,6 @@ interface MysqlTransport extends AutoCloseable {
     /** The pid of the process at the other end. */
     int peerPid() throws IOException;
 
-    /** Unblocks any thread that is waiting on this transport. */
-    void shutdown();
-
     @Override
     void close();
 
@@ -40,11 +37,6 @@ interface MysqlTransport extends AutoCloseable {
         @Override
         public int peerPid() throws IOException {
             return socket.peerPid();
-        }
-
-        @Override
-        public void shutdown() {
-            socket.shutdown();
         }
 
         @Override

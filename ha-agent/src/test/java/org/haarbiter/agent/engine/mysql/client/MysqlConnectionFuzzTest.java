@@ -139,11 +139,6 @@ class MysqlConnectionFuzzTest {
         }
 
         @Override
-        public void shutdown() {
-            // Nobody waits.
-        }
-
-        @Override
         public void close() {
             // Nothing is open.
         }

@@ -95,9 +95,6 @@ class ResumableQueryTest {
         }
 
         @Override
-        public void shutdown() {}
-
-        @Override
         public void close() {}
     }
 }
