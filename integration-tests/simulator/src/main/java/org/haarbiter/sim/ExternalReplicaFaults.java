@@ -13,14 +13,14 @@ final class ExternalReplicaFaults {
     /** An outsider acknowledges sooner than most members. */
     static final long ACK_DELAY_NANOS = 300_000;
 
-    private static final String SEMI_SYNC_HOST = "semi-sync-outsider";
+    private static final String SEMI_SYNC_HOST = "unmanaged-sync-replica";
 
     /** One connection of a client that is no member. */
     record ExternalReplica(int number, boolean semiSync) {
         Connection connection() {
             // Every other one is a binlog consumer that gives no identity.
             return new Connection(
-                    number % 2 == 0 ? "" : "outsider-" + number, semiSync ? SEMI_SYNC_HOST : "asynchronous-outsider");
+                    number % 2 == 0 ? "" : "unmanaged-" + number, semiSync ? SEMI_SYNC_HOST : "unmanaged-async-replica");
         }
     }
 
@@ -55,7 +55,7 @@ final class ExternalReplicaFaults {
         }
         SimServer primary = group.server(committed.primary());
         ExternalReplica external = new ExternalReplica(++connections, random.percent(85));
-        world.count(external.semiSync() ? "fault-semi-sync-outsider" : "fault-asynchronous-outsider");
+        world.count(external.semiSync() ? "fault-unmanaged-sync-replica" : "fault-unmanaged-async-replica");
         world.eventQueue.log(external + " connects to " + primary.name);
         primary.connectExternalReplica(external);
         if (random.percent(70)) {

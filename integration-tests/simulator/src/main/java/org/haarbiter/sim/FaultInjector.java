@@ -46,11 +46,11 @@ final class FaultInjector {
             boolean breaksApplier = rng.percent(40);
             world.eventQueue.schedule(rng.millis(2_500, (int) (endNanos / 1_000_000)), () -> {
                 if (!breaksApplier) {
-                    world.count("untidy-own-transaction");
+                    world.count("fault-local-transaction");
                     server.writeErrantTransaction();
                 } else if (server.isReplicating() && group.kind != PositionKind.REPLICATION_OFFSET) {
-                    world.count("untidy-applier-broken");
-                    world.eventQueue.log("the applier of " + server.name + " stops with an error, for good");
+                    world.count("fault-applier-error");
+                    world.eventQueue.log("the applier of " + server.name + " stops permanently with an error");
                     server.brokenApplier = true;
                 }
             });
@@ -69,7 +69,7 @@ final class FaultInjector {
             }
             String primary = committed.primary();
             world.count("fault-primary-isolated");
-            world.eventQueue.log(primary + " is cut off from its replicas");
+            world.eventQueue.log(primary + " is partitioned from its replicas");
             for (SimServer other : group.servers) {
                 if (!other.name.equals(primary)) {
                     world.network.cut(primary, other.name, resets);
@@ -84,7 +84,7 @@ final class FaultInjector {
         int endMillis = (int) (endNanos / 1_000_000);
         schedule(3_000, 4_000, () -> {
             String site = random.percent(70) ? "s1" : "s2";
-            world.eventQueue.log("storm: site " + site + " is lost");
+            world.eventQueue.log("mass failure: site " + site + " is lost");
             if (random.percent(70)) {
                 cutSite(site, random.percent(30));
             } else {
@@ -98,7 +98,7 @@ final class FaultInjector {
                 schedule(1_500 * i, 1_500 * i + 500, () -> {
                     SimMaster leader = world.leader();
                     if (leader != null) {
-                        world.count("storm-leader-killed");
+                        world.count("mass-failure-leader-killed");
                         killMaster(leader, random.millis(100, 600));
                     }
                 });
@@ -113,7 +113,7 @@ final class FaultInjector {
     }
 
     private void moveGroup(SimGroup group) {
-        world.command(new AdminCommand.ReleaseGroup(group.name, "other", 0, "person", "it moves"));
+        world.command(new AdminCommand.ReleaseGroup(group.name, "other", 0, "operator", "group move"));
         schedule(20, 200, () -> {
             if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
                 world.takeOver(group);
@@ -180,7 +180,7 @@ final class FaultInjector {
         boolean resets = random.percent(50);
         switch (random.nextInt(4)) {
             case 0 -> {
-                world.eventQueue.log("many: all primaries end at once");
+                world.eventQueue.log("mass failure: all primaries exit at once");
                 for (SimGroup group : world.groups) {
                     Group committed = world.committed(group);
                     if (committed != null) {
@@ -190,12 +190,12 @@ final class FaultInjector {
             }
             case 1 -> {
                 if (leader != null) {
-                    world.eventQueue.log("many: " + leader.name + ", which leads, hears no agent");
+                    world.eventQueue.log("mass failure: " + leader.name + ", the leader, receives no heartbeats");
                     forEachServer(server -> world.network.cut(server.name, leader.name, resets));
                 }
             }
             case 2 -> {
-                world.eventQueue.log("many: no master hears the agents of a site, the leader's own sometimes");
+                world.eventQueue.log("mass failure: no master receives heartbeats from one site, possibly the leader's");
                 String site = "s" + (1 + random.nextInt(3));
                 forEachServer(server -> {
                     if (site.equals(world.sites.get(server.name))) {
@@ -274,7 +274,7 @@ final class FaultInjector {
 
     /** Kills all masters for longer than a lease. Something else may go wrong meanwhile. */
     private void killAllMasters(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: all masters are gone");
+        world.eventQueue.log("compound: all masters are down");
         long downtime = random.millis(1_200, 4_500);
         for (SimMaster master : world.masters) {
             killMaster(master, downtime + random.millis(0, 500));
@@ -286,7 +286,7 @@ final class FaultInjector {
 
     /** Cuts the primary off from the masters, while its peers let it go on. Something else goes wrong meanwhile. */
     private void cutPrimaryFromMasters(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " is heard by its peers alone");
+        world.eventQueue.log("compound: " + primary.name + " reaches only its peers");
         for (SimMaster master : world.masters) {
             cutOneWay(primary.name, master.name, random.percent(30));
             if (random.percent(60)) {
@@ -302,13 +302,13 @@ final class FaultInjector {
                     600,
                     2_500,
                     () -> world.command(new AdminCommand.Promote(
-                            group.name, other.name, acceptLoss, 0, "person", "it is unheard")));
+                            group.name, other.name, acceptLoss, 0, "operator", "it is unreachable")));
         }
     }
 
     /** Cuts off a primary that runs on a lease from its peers, now from the peers too, while another member is promoted. */
     private void expirePeerLease(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " is heard by its peers alone, and then by nobody");
+        world.eventQueue.log("compound: " + primary.name + " reaches only its peers, and is then isolated");
         for (SimMaster master : world.masters) {
             world.network.cut(primary.name, master.name, false);
             world.network.cut(master.name, primary.name, false);
@@ -322,7 +322,7 @@ final class FaultInjector {
             }
         });
         schedule(1_700, 2_000, () -> {
-            world.eventQueue.log("nobody hears " + primary.name);
+            world.eventQueue.log("isolating " + primary.name);
             for (SimServer peer : group.servers) {
                 world.network.cut(primary.name, peer.name, false);
                 if (!delayGrants) {
@@ -338,7 +338,7 @@ final class FaultInjector {
                         100 * i,
                         100 * i + 100,
                         () -> world.command(
-                                new AdminCommand.Promote(group.name, other.name, false, 0, "person", "now")));
+                                new AdminCommand.Promote(group.name, other.name, false, 0, "operator", "now")));
             }
             schedule(1_100, 2_500, () -> {
                 for (SimServer peer : group.servers) {
@@ -351,7 +351,7 @@ final class FaultInjector {
 
     /** Restarts the primary's agent cleanly while the primary is cut off, or is being opened. */
     private void restartIsolatedAgent(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: the agent of " + primary.name + " is restarted while nobody hears it");
+        world.eventQueue.log("compound: the agent of " + primary.name + " is restarted while it is isolated");
         if (random.percent(30)) {
             kill(primary);
             schedule(1, 200, () -> world.bootIfDown(primary));
@@ -405,7 +405,7 @@ final class FaultInjector {
         if (rejoining == primary) {
             return;
         }
-        world.eventQueue.log("compound: " + rejoining.name + " comes back to lagging followers of " + primary.name);
+        world.eventQueue.log("compound: " + rejoining.name + " returns to lagging replicas of " + primary.name);
         SimServer upToDate = group.servers.get(random.nextInt(group.servers.size()));
         kill(rejoining);
         schedule(700, 1_500, () -> {
@@ -433,12 +433,12 @@ final class FaultInjector {
 
     /** An operator asks for a switch while the primary hangs. Then the primary is cut off from the masters, and resumes. */
     private void hangDuringDrain(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " hangs, is drained, is cut off, and goes on");
+        world.eventQueue.log("compound: " + primary.name + " hangs, is drained, is partitioned, and resumes");
         hang(primary, random.millis(1_300, 3_500));
         schedule(
                 0,
                 60,
-                () -> world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "person", "now")));
+                () -> world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "operator", "now")));
         schedule(61, 160, () -> {
             for (SimMaster master : world.masters) {
                 world.network.cut(primary.name, master.name, false);
@@ -449,7 +449,7 @@ final class FaultInjector {
 
     /** Delays the leader's answers, so that they are still under way when the primary is cut off. */
     private void delayResponses(SimServer primary) {
-        world.eventQueue.log("compound: answers to " + primary.name + " come late, and it is cut off");
+        world.eventQueue.log("compound: responses to " + primary.name + " arrive late, and it is partitioned");
         for (SimMaster master : world.masters) {
             world.network.setDelay(master.name, primary.name, random.millis(300, 900));
         }
@@ -465,7 +465,7 @@ final class FaultInjector {
         if (replica == primary) {
             return;
         }
-        world.eventQueue.log("compound: " + primary.name + " and " + replica.name + " are kept from a switch");
+        world.eventQueue.log("compound: " + primary.name + " and " + replica.name + " miss a switch");
         isolate(replica.name, false);
         schedule(0, 150, () -> isolate(primary.name, random.percent(50)));
         schedule(1_500, 3_500, this::heal);
@@ -475,7 +475,7 @@ final class FaultInjector {
     private void adoptWithMissingMember(SimGroup group) {
         SimServer missing = group.servers.get(random.nextInt(group.servers.size()));
         SimServer primary = group.servers.get(random.nextInt(group.servers.size()));
-        world.eventQueue.log("compound: " + primary.name + " is adopted by hand without " + missing.name);
+        world.eventQueue.log("compound: " + primary.name + " is adopted manually without " + missing.name);
         if (random.percent(50)) {
             kill(missing);
         } else {
@@ -485,13 +485,13 @@ final class FaultInjector {
             schedule(
                     700 * i,
                     700 * i + 600,
-                    () -> world.command(new AdminCommand.Promote(group.name, primary.name, false, 0, "person", "now")));
+                    () -> world.command(new AdminCommand.Promote(group.name, primary.name, false, 0, "operator", "now")));
         }
     }
 
     /** The primary is cut off while the leadership moves, and an operator asks for a switch at once. */
     private void failDuringLeaderTransfer(SimGroup group, SimServer primary, SimMaster leader, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " is cut off while " + leader.name + " hands over");
+        world.eventQueue.log("compound: " + primary.name + " is partitioned while " + leader.name + " switches over");
         if (random.percent(50)) {
             isolate(primary.name, random.percent(50));
         } else {
@@ -513,13 +513,13 @@ final class FaultInjector {
                     100 * i,
                     100 * i + 100,
                     () -> world.command(
-                            new AdminCommand.Promote(group.name, other.name, acceptLoss, 0, "person", "now")));
+                            new AdminCommand.Promote(group.name, other.name, acceptLoss, 0, "operator", "now")));
         }
     }
 
     /** Every replica loses its connection and comes back, and the primary dies soon after. */
     private void dropReplicaConnections(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: followers of " + primary.name + " connect anew, and then it dies");
+        world.eventQueue.log("compound: replicas of " + primary.name + " reconnect, and then it dies");
         int rounds = 1 + random.nextInt(3);
         for (int i = 0; i < rounds; i++) {
             schedule(150 * i, 150 * i + 50, () -> group.servers.forEach(SimServer::loseConnection));
@@ -529,7 +529,7 @@ final class FaultInjector {
 
     /** A candidate that still applies is cut off, and an operator asks for another candidate. The first must not open when it is done. */
     private void isolateLaggingCandidate(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: whoever follows " + primary.name + " applies slowly and will be cut off");
+        world.eventQueue.log("compound: each replica of " + primary.name + " applies slowly and will be partitioned");
         for (SimServer server : group.servers) {
             if (server != primary) {
                 server.applyLagNanos = random.millis(1_500, 1_900);
@@ -571,7 +571,7 @@ final class FaultInjector {
                             1_000,
                             1_500,
                             () -> world.command(
-                                    new AdminCommand.Promote(group.name, other.name, true, 0, "person", "now")));
+                                    new AdminCommand.Promote(group.name, other.name, true, 0, "operator", "now")));
                 }
             }
         });
@@ -593,7 +593,7 @@ final class FaultInjector {
 
     /** The leader and the primary reach only each other. The leader goes on answering, while another master is elected. */
     private void isolateLeaderWithPrimary(SimServer primary, SimMaster leader) {
-        world.eventQueue.log("compound: " + leader.name + " is deposed, and only " + primary.name + " still hears it");
+        world.eventQueue.log("compound: " + leader.name + " is deposed, and only " + primary.name + " still reaches it");
         for (SimMaster master : world.masters) {
             if (master != leader) {
                 cutOneWay(leader.name, master.name, false);
@@ -605,7 +605,7 @@ final class FaultInjector {
 
     /** A replica restarts. No master hears the replica any more, but the primary does. */
     private void restartReplicaWithoutMasters(SimServer primary, SimServer replica) {
-        world.eventQueue.log("compound: " + replica.name + " restarts and only " + primary.name + " hears it");
+        world.eventQueue.log("compound: " + replica.name + " restarts and only " + primary.name + " reaches it");
         kill(replica);
         schedule(0, 60, () -> {
             for (SimMaster master : world.masters) {
@@ -646,7 +646,7 @@ final class FaultInjector {
         int incarnation = server.incarnation();
         world.eventQueue.schedule(nanos, () -> {
             if (server.incarnation() == incarnation && server.isFrozen()) {
-                world.eventQueue.log("server " + server.name + " goes on");
+                world.eventQueue.log("server " + server.name + " resumes");
                 server.thaw();
             }
         });
@@ -750,7 +750,7 @@ final class FaultInjector {
         int incarnation = agent.incarnation();
         world.eventQueue.schedule(nanos, () -> {
             if (agent.incarnation() == incarnation) {
-                world.eventQueue.log("agent of " + agent.server.name + " goes on");
+                world.eventQueue.log("agent of " + agent.server.name + " resumes");
                 agent.thaw();
             }
         });
@@ -784,12 +784,12 @@ final class FaultInjector {
             return;
         }
         world.count("fault-master-paused");
-        world.eventQueue.log("master " + master.name + " stands still");
+        world.eventQueue.log("master " + master.name + " stalls");
         master.freeze();
         int incarnation = master.incarnation();
         world.eventQueue.schedule(nanos, () -> {
             if (master.incarnation() == incarnation) {
-                world.eventQueue.log("master " + master.name + " goes on");
+                world.eventQueue.log("master " + master.name + " resumes");
                 master.thaw();
             }
         });
@@ -797,7 +797,7 @@ final class FaultInjector {
 
     void isolate(String host, boolean resets) {
         world.count("fault-isolated");
-        world.eventQueue.log("host " + host + " is cut off" + (resets ? ", with resets" : ""));
+        world.eventQueue.log("host " + host + " is partitioned" + (resets ? ", with resets" : ""));
         for (String other : world.sites.keySet()) {
             world.network.cut(host, other, resets);
             world.network.cut(other, host, resets);
@@ -805,8 +805,8 @@ final class FaultInjector {
     }
 
     void cutSite(String site, boolean resets) {
-        world.count("fault-site-cut");
-        world.eventQueue.log("site " + site + " is cut off" + (resets ? ", with resets" : ""));
+        world.count("fault-site-partition");
+        world.eventQueue.log("site " + site + " is partitioned" + (resets ? ", with resets" : ""));
         if (!world.isLarge()) {
             partition(world.sites, site, resets);
             return;
@@ -831,8 +831,8 @@ final class FaultInjector {
     }
 
     void cutOneWay(String from, String to, boolean resets) {
-        world.count("fault-one-way-cut");
-        world.eventQueue.log("link " + from + " to " + to + " is cut" + (resets ? ", with resets" : ""));
+        world.count("fault-one-way-partition");
+        world.eventQueue.log("link " + from + " to " + to + " is down" + (resets ? ", with resets" : ""));
         world.network.cut(from, to, resets);
     }
 
@@ -855,7 +855,7 @@ final class FaultInjector {
 
     /** Changes a server setting that the arbiter has made. */
     private void changeSetting(SimGroup group, SimServer server) {
-        world.count("fault-meddled");
+        world.count("fault-config-drift");
         server.tamper(random.nextInt(3));
         if (random.percent(40)) {
             schedule(0, 400, () -> kill(server));
@@ -869,7 +869,7 @@ final class FaultInjector {
      * dies.
      */
     private void killUnreplicatedPrimary(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: nothing of " + primary.name + " reaches its replicas, and it dies");
+        world.eventQueue.log("compound: no write of " + primary.name + " reaches its replicas, and it dies");
         for (SimServer other : group.servers) {
             if (other != primary) {
                 world.network.cut(primary.name, other.name, false);
@@ -901,12 +901,12 @@ final class FaultInjector {
                         random.percent(50) ? "wait" : "degrade",
                         null,
                         null),
-                "person",
+                "operator",
                 "test"));
     }
 
     void sendRandomCommand(SimGroup group, SimServer server) {
-        String actor = "person";
+        String actor = "operator";
         AdminCommand command = switch (random.nextInt(11)) {
             case 8 -> {
                 Group committed = world.committed(group);

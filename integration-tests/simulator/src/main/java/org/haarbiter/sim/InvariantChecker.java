@@ -46,8 +46,8 @@ final class InvariantChecker {
     /** The slack on the lag bound. A position is older than the moment at which it was heard, by one probe and a slow link. */
     private static final long BOUND_SLACK_MILLIS = 1_200;
 
-    static final String RESTORED_PROMOTED = "25 a restored member wipes nobody";
-    static final String CLONE_ACCEPTED = "26 a clone displaces nobody";
+    static final String RESTORED_PROMOTED = "25 a restored member erases no replica";
+    static final String CLONE_ACCEPTED = "26 a clone does not replace its original";
 
     private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
     private static final long SLOT_TIMEOUT_NANOS = 4_000_000_000L;
@@ -80,7 +80,7 @@ final class InvariantChecker {
         List<String> replicas = List.of();
 
         /** The commits that somebody kept from waiting while the log said that they needn't wait, by server. */
-        final TreeMap<String, List<Long>> unwaitedWrites = new TreeMap<>();
+        final TreeMap<String, List<Long>> writesWithoutAck = new TreeMap<>();
 
         /**
          * The current primary's writes that needed the ack of a client outside the group. They become {@link #onAcknowledged} once the
@@ -185,7 +185,7 @@ final class InvariantChecker {
     void onApplied(SimMaster master, int index, LogEntry entry, ClusterState before, ClusterState after) {
         String violation = Invariants.findViolation(before, after, entry);
         if (violation != null) {
-            throw violation("2 epochs only grow", violation);
+            throw violation("2 epochs are monotonic", violation);
         }
         int lastIndex = indexes.isEmpty() ? 0 : indexes.get(indexes.size() - 1);
         if (index <= lastIndex) {
@@ -193,15 +193,15 @@ final class InvariantChecker {
             // Comparing thousands of groups at each entry would take most of the run.
             boolean compareState = !world.isLarge() || index % 100 == 0;
             if (position < 0 || (compareState && !states.get(position).equals(after))) {
-                throw violation("9 nothing is skipped", master.name + " has another state at index " + index);
+                throw violation("9 masters apply the same log", master.name + " has a different state at index " + index);
             }
             return;
         }
         indexes.add(index);
         states.add(after);
         boolean stale = before.equals(after);
-        world.count(stale ? "entry-too-late" : entry.getClass().getSimpleName());
-        world.eventQueue.log("applied " + index + ": " + World.describe(entry) + (stale ? " (too late)" : ""));
+        world.count(stale ? "entry-stale" : entry.getClass().getSimpleName());
+        world.eventQueue.log("applied " + index + ": " + World.describe(entry) + (stale ? " (stale)" : ""));
         if (world.endpoints != null) {
             world.endpoints.onApplied();
         }
@@ -222,7 +222,7 @@ final class InvariantChecker {
                 && oldGroup != null
                 && newGroup.requiredAcks() > oldGroup.requiredAcks()) {
             // The primary was looked at before somebody kept these from waiting: nobody can have known of them.
-            List<Long> unnoticed = history.unwaitedWrites.remove(newGroup.primary());
+            List<Long> unnoticed = history.writesWithoutAck.remove(newGroup.primary());
             if (unnoticed != null) {
                 history.ackedWrites.removeAll(unnoticed);
                 history.tamperedWrites
@@ -239,7 +239,7 @@ final class InvariantChecker {
             history.switchStartNanos =
                     started.switchover() ? Long.MAX_VALUE : Math.min(history.switchStartNanos, world.eventQueue.now());
             if (started.switchover()) {
-                world.count("switch-planned" + (started.repointedReplica() == null ? "" : "-with-vanguard"));
+                world.count("switchover" + (started.repointedReplica() == null ? "" : "-with-repointed-replica"));
             }
             if (started.acceptDataLoss()) {
                 history.acceptLoss(newGroup.epoch());
@@ -247,7 +247,7 @@ final class InvariantChecker {
             }
         }
         if (entry instanceof SwitchEntries.CandidateSelected chosen && oldGroup != null) {
-            history.comparedAll |= chosen.proof().startsWith("all servers of the group are back");
+            history.comparedAll |= chosen.evidence().containsKey(SwitchEntries.CandidateSelected.COMPARED_MEMBERS);
             history.choiceNanos = Math.max(0, world.eventQueue.now() - history.switchStartNanos);
             history.replicas = oldGroup.replicas().stream().map(Member::name).toList();
         }
@@ -277,7 +277,7 @@ final class InvariantChecker {
 
     /** Records a write that would still be waiting without the ack of a client outside the group. */
     void onExternalAck(SimServer server, long transaction) {
-        world.count("acknowledged-by-outsider");
+        world.count("acked-by-unmanaged-replica");
         Group committed = latestState().group(server.group.name);
         if (committed != null
                 && committed.primary().equals(server.name)
@@ -298,7 +298,7 @@ final class InvariantChecker {
             boolean noticed = !oldGroup.primaryTerm().unmanagedAcks().isEmpty()
                     || (report != null && ExternalReplicaFaults.showsExternalSyncReplica(report.report()));
             if (noticed && !history.externallyAcked.isEmpty()) {
-                world.count("switch-after-outsider-acks");
+                world.count("switch-after-unmanaged-acks");
                 history.ackedWrites.addAll(history.externallyAcked);
             }
             history.externallyAcked.clear();
@@ -332,8 +332,8 @@ final class InvariantChecker {
                 .count();
         if (limited && others >= world.timeouts.massFailure().maxConcurrent()) {
             throw violation(
-                    "11 switches take turns",
-                    "group " + started.group() + " begins to switch while " + others + " others do");
+                    "11 concurrent switches are limited",
+                    "group " + started.group() + " starts a switch while " + others + " others are in progress");
         }
     }
 
@@ -365,7 +365,7 @@ final class InvariantChecker {
         if (suspectedNanos > (world.timeouts.massFailure().confirmTimeoutMillis() - 500) * 1_000_000L) {
             return;
         }
-        world.count("silence-of-many-believed");
+        world.count("mass-failure-confirmed");
         String leaderSite = world.sites.getOrDefault(leader.name, "");
         for (SimMaster master : world.masters) {
             if (!leaderSite.equals(world.sites.get(master.name)) && master.mayReportUnreachable(target.primary())) {
@@ -373,9 +373,9 @@ final class InvariantChecker {
             }
         }
         throw violation(
-                "12 many silences are confirmed",
-                leader.name + " takes " + target.primary() + " for silent, as " + (reportAges.size() - 1)
-                        + " others, and every master of another site hears it");
+                "12 mass failures are confirmed",
+                leader.name + " treats " + target.primary() + " as unreachable, like " + (reportAges.size() - 1)
+                        + " others, although every master in another site receives its heartbeats");
     }
 
     /** Records that the server's commits are made to wait again. By now the log must know which commits didn't wait. */
@@ -383,18 +383,18 @@ final class InvariantChecker {
         GroupHistory history = history(server.group.name);
         Group committed = latestState().group(server.group.name);
         if (committed != null && committed.primary().equals(server.name) && server.group.isLossless()) {
-            world.count("meddling-put-back");
+            world.count("config-drift-reverted");
             history.ackedWrites.addAll(history.tamperedWrites.getOrDefault(server.name, List.of()));
         }
         history.tamperedWrites.remove(server.name);
-        history.unwaitedWrites.remove(server.name);
+        history.writesWithoutAck.remove(server.name);
     }
 
     /** Forgets the server's commits that were kept from waiting. They are only as safe as the meddling left them. */
     void discardTamperedWrites(SimServer server) {
         GroupHistory history = history(server.group.name);
         history.tamperedWrites.remove(server.name);
-        history.unwaitedWrites.remove(server.name);
+        history.writesWithoutAck.remove(server.name);
     }
 
     /**
@@ -415,8 +415,8 @@ final class InvariantChecker {
             long oldest = lost.get(0).nanos();
             if (newest - oldest > (maxLagMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
                 throw violation(
-                        "3 bounded means bounded",
-                        server.name + " opened under epoch " + epoch + " without the acknowledged writes of "
+                        "3 data loss is within the bound",
+                        server.name + " became writable at epoch " + epoch + " without the acknowledged writes of "
                                 + (newest - oldest) / 1_000_000 + " ms (the limit is " + maxLagMillis + ")");
             }
         }
@@ -434,9 +434,9 @@ final class InvariantChecker {
             long extra = replica.firstMissingFrom(server);
             if (extra != 0 && !replica.restarted) {
                 throw violation(
-                        "13 an empty restart wipes nobody",
-                        server.name + " was restarted and opened under epoch " + epoch + " without "
-                                + SimServer.format(extra) + ", which its follower " + name + " has");
+                        "13 an empty restart erases no replica",
+                        server.name + " was restarted and became writable at epoch " + epoch + " without "
+                                + SimServer.format(extra) + ", which its replica " + name + " has");
             }
         }
     }
@@ -470,7 +470,7 @@ final class InvariantChecker {
                         && !history.unreported.contains(transaction)) {
                     throw violation(
                             RESTORED_PROMOTED,
-                            server.name + " was restored and opened under epoch " + epoch + " without "
+                            server.name + " was restored and became writable at epoch " + epoch + " without "
                                     + SimServer.format(transaction) + ", which its replica " + name + " has");
                 }
             }
@@ -490,8 +490,8 @@ final class InvariantChecker {
     /** Records and checks that a server has opened writes. */
     void onWritable(SimServer server, long epoch) {
         SimGroup group = server.group;
-        world.eventQueue.log("server " + server.name + " opens under epoch " + epoch);
-        world.count("opened");
+        world.eventQueue.log("server " + server.name + " becomes writable at epoch " + epoch);
+        world.count("writes-enabled");
         GroupHistory history = history(group.name);
         // In a lossless group a switch needn't wait for the old primary's permission to end: until then it may even
         // open
@@ -501,8 +501,8 @@ final class InvariantChecker {
                 && history.writerEpochs.getOrDefault(server.name, 0L) == epoch;
         if (epoch <= history.promotedEpoch && server != history.lastPromoted && !harmless) {
             throw violation(
-                    "2 epochs only grow",
-                    server.name + " opened under epoch " + epoch + " after epoch " + history.promotedEpoch);
+                    "2 epochs are monotonic",
+                    server.name + " became writable at epoch " + epoch + " after epoch " + history.promotedEpoch);
         }
         if (harmless) {
             return;
@@ -529,14 +529,14 @@ final class InvariantChecker {
         if (history.ackedWrites.removeIf(
                 t -> (group.kind == PositionKind.MARIADB_GTID || (comparedAll && history.erased.contains(t)))
                         && group.servers.stream().noneMatch(other -> other.contains(t)))) {
-            world.count("acknowledged-and-nowhere");
+            world.count("acked-write-on-no-server");
         }
         history.ackedWrites.removeIf(t -> history.unreported.contains(t) && !server.contains(t));
         for (long transaction : history.ackedWrites) {
             if (!server.contains(transaction)) {
                 throw violation(
-                        "3 lossless means lossless",
-                        server.name + " opened under epoch " + epoch + " without acknowledged write "
+                        "3 no acknowledged write is lost",
+                        server.name + " became writable at epoch " + epoch + " without acknowledged write "
                                 + SimServer.format(transaction));
             }
         }
@@ -571,7 +571,7 @@ final class InvariantChecker {
                 committed != null && committed.primary().equals(server.name) && committed.requiredAcks() == 0;
         if (server.semiSyncTampered && !noAcksRequired) {
             // Nobody can promise anything of a commit that somebody kept from waiting, until the log knows.
-            world.count("acknowledged-while-meddled");
+            world.count("acked-during-config-drift");
             history.tamperedWrites
                     .computeIfAbsent(server.name, name -> new ArrayList<>())
                     .add(transaction);
@@ -588,9 +588,9 @@ final class InvariantChecker {
         if (epoch < history.lastWriteEpoch && !onNewPrimary && !accepted) {
             SimServer writer = history.lastWriter;
             throw violation(
-                    "1 one writer",
+                    "1 single writer",
                     server.name + " (epoch " + epoch + ") acknowledged " + SimServer.format(transaction) + " after "
-                            + (writer == null ? "?" : writer.name) + " had under epoch " + history.lastWriteEpoch);
+                            + (writer == null ? "?" : writer.name) + " had acknowledged a write at epoch " + history.lastWriteEpoch);
         }
         if (lossless
                 && history.losslessChoice
@@ -599,9 +599,9 @@ final class InvariantChecker {
                 && !onNewPrimary
                 && epoch >= history.lossEpoch) {
             throw violation(
-                    "3 lossless means lossless",
+                    "3 no acknowledged write is lost",
                     server.name + " acknowledged " + SimServer.format(transaction) + " which " + promoted.name
-                            + ", open under epoch " + history.promotedEpoch + ", lacks");
+                            + ", writable at epoch " + history.promotedEpoch + ", is missing");
         }
         if (epoch >= history.lastWriteEpoch) {
             history.lastWriteEpoch = epoch;
@@ -616,7 +616,7 @@ final class InvariantChecker {
         if (lossless && (epoch >= history.lossEpoch)) {
             history.ackedWrites.add(transaction);
             if (server.semiSyncTampered) {
-                history.unwaitedWrites
+                history.writesWithoutAck
                         .computeIfAbsent(server.name, name -> new ArrayList<>())
                         .add(transaction);
             }
@@ -638,13 +638,13 @@ final class InvariantChecker {
             if (otherEpoch == 0) {
                 continue;
             }
-            world.count("two-told-writable");
+            world.count("two-reported-writable");
             // A switch of a lossless group needn't wait until the former primary's permission ends.
             if (epoch == otherEpoch || !history.losslessChoice) {
                 throw violation(
-                        "16 load balancers are sent to one",
+                        "16 health checks show one primary",
                         server.name + " (epoch " + epoch + ") and " + other.name + " (epoch " + otherEpoch
-                                + ") are both said to take writes");
+                                + ") both pass the primary health check");
             }
         }
     }
@@ -724,9 +724,9 @@ final class InvariantChecker {
         long extra = replica.firstClientWriteMissingFrom(source);
         if (extra != 0 && source.isUp() && !(group.phase() instanceof Phase.Sealing)) {
             throw violation(
-                    "10 histories don't part",
-                    replica.name + " follows " + source.name + " and holds " + SimServer.format(extra)
-                            + ", which that one lacks");
+                    "10 replicas do not diverge",
+                    replica.name + " replicates from " + source.name + " and has " + SimServer.format(extra)
+                            + ", which its source is missing");
         }
     }
 
@@ -749,22 +749,22 @@ final class InvariantChecker {
         GroupHistory history = history(simGroup.name);
         SimServer writer = history.lastAckServer;
         if (history.lastAckNanos < since || writer == null || !writer.name.equals(group.primary())) {
-            return "primary " + group.primary() + " acknowledges nothing";
+            return "primary " + group.primary() + " acknowledges no writes";
         }
         if (group.dns().publishedEpoch() != group.epoch()
                 || !world.dns.serves(simGroup.name, group.epoch(), group.primary())) {
-            return "DNS doesn't show epoch " + group.epoch();
+            return "DNS does not serve epoch " + group.epoch();
         }
         for (SimServer server : simGroup.servers) {
             boolean replicating = group.members().containsKey(server.name)
                     && group.member(server.name).status() == MembershipStatus.IN_SYNC;
             if (!replicating && server.firstMissingFrom(simGroup.server(group.primary())) == 0) {
-                return server.name + " doesn't follow, though it holds nothing that the primary lacks";
+                return server.name + " does not replicate, although it has no errant transactions";
             }
             if (replicating
                     && !server.brokenApplier
                     && !group.dns().serving().healthy().contains(server.name)) {
-                return "clients aren't sent to " + server.name + ", though it follows";
+                return "the read records omit " + server.name + ", although it replicates";
             }
         }
         return null;

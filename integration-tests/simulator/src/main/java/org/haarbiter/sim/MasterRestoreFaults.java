@@ -4,6 +4,7 @@ import java.util.List;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 
@@ -124,22 +125,22 @@ final class MasterRestoreFaults {
         Group committed = world.committed(group);
         if (committed != null && world.dns.epoch(group.name) > committed.epoch()) {
             world.command(new AdminCommand.RaiseEpoch(
-                    group.name, world.dns.epoch(group.name), "person", "after the restore"));
+                    group.name, world.dns.epoch(group.name), "operator", "after the restore"));
         }
-        if (!waiting && world.explain(group).contains("LOG_OUTDATED blocks")) {
+        if (!waiting && world.isBlockedBy(group, Rule.LOG_OUTDATED)) {
             String primary = world.invariants.latestPrimary(group);
             CommandOutcome outcome = world.command(
-                    new AdminCommand.Promote(group.name, primary, false, 0, "person", "it was the primary"));
+                    new AdminCommand.Promote(group.name, primary, false, 0, "operator", "it was the primary"));
             if (outcome != null && outcome.entry() == null) {
-                world.count("a-person-had-to-accept-loss");
+                world.count("operator-accepted-data-loss");
                 String randomMember = group.servers.get(world.random.nextInt(group.servers.size())).name;
                 world.command(new AdminCommand.Promote(
                         group.name,
                         world.random.percent(70) ? primary : randomMember,
                         true,
                         0,
-                        "person",
-                        "it is the newest"));
+                        "operator",
+                        "it is the most advanced"));
             }
         }
     }

@@ -30,7 +30,7 @@ final class SimAgent extends SimProcess {
      * The observation of a server that the agent has never reached. An agent that started beside a stopped server knows no process that
      * could have ended.
      */
-    private static final Observation NEVER_REACHED = Observation.ofState(ServerState.UNKNOWN, "nobody listens", "");
+    private static final Observation NEVER_REACHED = Observation.ofState(ServerState.UNKNOWN, "no listener", "");
 
     private static final long COMMAND_TIMEOUT = 2_000_000_000L;
     private static final long FENCE_TIMEOUT = 100_000_000;
@@ -179,7 +179,7 @@ final class SimAgent extends SimProcess {
     }
 
     void stop(String reason) {
-        world.eventQueue.log("agent of " + server.name + " ended: " + reason);
+        world.eventQueue.log("agent of " + server.name + " exited: " + reason);
         markExited();
         core = null;
     }
@@ -190,10 +190,10 @@ final class SimAgent extends SimProcess {
      * @return true if the server has to be fenced first; the caller sees to that
      */
     boolean stopGracefully() {
-        AgentCore agentCore = Objects.requireNonNull(core, "only a running agent stops");
+        AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
         Step.Fence fence = agentCore.fenceBeforeStop(clock());
         leaseExpiry = agentCore.leaseEndNanos();
-        stop("in good order" + (fence == null ? "" : ", after a fence: " + fence.reason()));
+        stop("graceful shutdown" + (fence == null ? "" : ", after a fence: " + fence.reason()));
         return fence != null;
     }
 
@@ -211,7 +211,7 @@ final class SimAgent extends SimProcess {
         if (goal != null) {
             if (goal.epoch() < acceptedEpoch) {
                 throw world.invariants.violation(
-                        "2 epochs only grow",
+                        "2 epochs are monotonic",
                         server.name + "'s agent went from epoch " + acceptedEpoch + " to " + goal.epoch());
             }
             acceptedEpoch = goal.epoch();
@@ -315,22 +315,22 @@ final class SimAgent extends SimProcess {
         if (goal == null || request == null) {
             return;
         }
-        world.count("peers-asked");
+        world.count("peer-lease-requested");
         for (Peer peer : goal.peers().peers()) {
             world.sendPeerRequest(this, server.group.agent(peer.member()), request);
         }
     }
 
     PeerLeaseResponse onPeerRequest(PeerLeaseRequest request) {
-        AgentCore agentCore = Objects.requireNonNull(core, "it arrives at a running agent only");
+        AgentCore agentCore = Objects.requireNonNull(core, "only a running agent receives messages");
         PeerLeaseResponse response = agentCore.onPeerRequest(request, host -> true, clock());
-        world.count(response.granted() ? "peer-granted" : "peer-refused");
+        world.count(response.granted() ? "peer-lease-granted" : "peer-lease-rejected");
         advance(agentCore);
         return response;
     }
 
     void onPeerResponse(PeerLeaseResponse response) {
-        AgentCore agentCore = Objects.requireNonNull(core, "it arrives at a running agent only");
+        AgentCore agentCore = Objects.requireNonNull(core, "only a running agent receives messages");
         agentCore.onPeerResponse(response);
         advance(agentCore);
     }
@@ -423,7 +423,7 @@ final class SimAgent extends SimProcess {
             eventQueue.schedule(
                     random.millis(0, 1),
                     () -> deliver(agentIncarnation, () -> {
-                        world.eventQueue.log("step of " + server.name + " ended: "
+                        world.eventQueue.log("step of " + server.name + " finished: "
                                 + step.getClass().getSimpleName() + " epoch " + step.epoch()
                                 + (problem == null ? "" : ": " + problem));
                         promoted |= step instanceof Step.Promote && problem == null && step.equals(lastRoleChange);
@@ -440,7 +440,7 @@ final class SimAgent extends SimProcess {
         /** Delivers a statement to the server, unless the command was given up. */
         void sendStatement(Runnable action) {
             if (!server.isUp() || server.incarnation() != serverIncarnation) {
-                finish("the server is gone");
+                finish("the server has exited");
                 return;
             }
             if (server.starting) {
@@ -488,7 +488,7 @@ final class SimAgent extends SimProcess {
                 && !(running.step instanceof Step.Rebuild)) {
             running.finish("the server was restarted meanwhile");
         } else if (server.isUp() && gracePeriod > 0) {
-            world.count("slow-to-close");
+            world.count("slow-fence");
             // A little late rather than early: the rounding of the clocks must not make time stand still.
             schedule(Math.min(RECHECK_INTERVAL, gracePeriod) + 1_000, () -> onTimeout(running, true));
         } else if (fence) {
@@ -496,7 +496,7 @@ final class SimAgent extends SimProcess {
             world.supervise(server);
             running.finish(null);
         } else {
-            running.finish(server.isUp() ? "no answer in time" : "the server is gone");
+            running.finish(server.isUp() ? "timed out" : "the server has exited");
         }
     }
 
@@ -506,7 +506,7 @@ final class SimAgent extends SimProcess {
                 return;
             }
             if (!server.isUp() || server.incarnation() != running.serverIncarnation) {
-                running.finish("the server is gone");
+                running.finish("the server has exited");
             } else {
                 monitorServer(running);
             }
@@ -565,13 +565,13 @@ final class SimAgent extends SimProcess {
     private void rebuild(RunningStep running, Step.Rebuild step) {
         SimServer donor = server.group.serverAt(step.donor());
         server.startRebuild();
-        world.count("rebuild-began");
+        world.count("rebuild-started");
         schedule(random.millis(50, 600), () -> {
             if (running.finished) {
                 return;
             }
             if (donor == null || !donor.isResponsive() || !server.isUp()) {
-                running.finish("the copy broke off");
+                running.finish("the clone was interrupted");
                 return;
             }
             world.count("rebuild-done");
@@ -590,10 +590,10 @@ final class SimAgent extends SimProcess {
                     return;
                 }
                 if (server.hasPendingCommits()) {
-                    server.crash("killed by its agent: commits that nobody acknowledges keep it from being read-only");
+                    server.crash("killed by its agent: commits that wait for an ack block read-only mode");
                     world.supervise(server);
                 }
-                running.finish("it wasn't read-only in time");
+                running.finish("setting read-only timed out");
             });
         }
     }
@@ -605,7 +605,7 @@ final class SimAgent extends SimProcess {
         }
         schedule(random.millis(0, 2), () -> {
             if (!running.core.hasLease(promote.epoch(), clock())) {
-                running.finish("the permission ran out before writes could open");
+                running.finish("the lease expired before writes could be enabled");
                 return;
             }
             running.sendStatement(() -> {

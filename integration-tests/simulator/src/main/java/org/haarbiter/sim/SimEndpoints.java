@@ -86,7 +86,7 @@ final class SimEndpoints {
             if (!world.healed) {
                 up.merge(endpoint, false, (wasUp, ignored) -> !wasUp);
                 world.eventQueue.log(
-                        "endpoint " + endpoint + (Boolean.TRUE.equals(up.get(endpoint)) ? " comes" : " goes"));
+                        "endpoint " + endpoint + (Boolean.TRUE.equals(up.get(endpoint)) ? " starts" : " stops"));
                 flap(endpoint);
             }
         });
@@ -104,7 +104,7 @@ final class SimEndpoints {
             EndpointGroup group = committed();
             if (group == null) {
                 world.command(
-                        new AdminCommand.SetEndpoints(GROUP, CommandArguments.toSpec(desired()), "person", "new"));
+                        new AdminCommand.SetEndpoints(GROUP, CommandArguments.toSpec(desired()), "operator", "new"));
             } else if (random.percent(world.healed ? 100 : 20)) {
                 override(group);
             }
@@ -129,7 +129,7 @@ final class SimEndpoints {
     }
 
     private void override(String endpoint, OverrideFactory action) {
-        world.command(action.create(GROUP, endpoint, "person", "work"));
+        world.command(action.create(GROUP, endpoint, "operator", "work"));
     }
 
     private @Nullable EndpointGroup committed() {
@@ -217,10 +217,10 @@ final class SimEndpoints {
                                     .toList();
                     if (agreeing.size() <= world.masters.size() / 2) {
                         throw world.invariants.violation(
-                                "14 most masters judge",
-                                leader.name + " finds " + endpoint + (verdict.healthy() ? " healthy" : " unhealthy")
+                                "14 endpoint health needs a majority",
+                                leader.name + " marks " + endpoint + (verdict.healthy() ? " healthy" : " unhealthy")
                                         + ", and of " + world.masters.size() + " masters only " + agreeing
-                                        + " have met that lately");
+                                        + " have recently observed that");
                     }
                 });
     }
@@ -232,7 +232,7 @@ final class SimEndpoints {
             return;
         }
         if (group.served().isEmpty()) {
-            throw world.invariants.violation("15 a name leads somewhere", "no clients are sent to any of " + group);
+            throw world.invariants.violation("15 eligible endpoints are served", "no endpoint is served out of " + group);
         }
         long eligible = group.endpoints().values().stream()
                 .filter(CheckedEndpoint::isEligible)
@@ -240,7 +240,7 @@ final class SimEndpoints {
         long served = group.served().size();
         if (eligible < Math.max(1, group.minHealthy()) && served < eligible) {
             throw world.invariants.violation(
-                    "15 a name leads somewhere", "clients aren't sent to all that are fit: " + group);
+                    "15 eligible endpoints are served", "not all eligible endpoints are served: " + group);
         }
     }
 
@@ -267,6 +267,6 @@ final class SimEndpoints {
         boolean enough = healthy.size() >= group.minHealthy();
         return group.served().equals(healthy) || (!enough && group.served().containsAll(healthy))
                 ? null
-                : "clients are sent to " + group.served() + ", and " + healthy + " are healthy";
+                : "the served endpoints are " + group.served() + ", and " + healthy + " are healthy";
     }
 }

@@ -152,7 +152,7 @@ final class SimMaster extends SimProcess {
     }
 
     void stop(String reason) {
-        world.eventQueue.log("master " + name + " ended: " + reason);
+        world.eventQueue.log("master " + name + " exited: " + reason);
         markExited();
     }
 
@@ -439,15 +439,15 @@ final class SimMaster extends SimProcess {
                 PeerLivenessReport livenessReport = other.arbiter.liveness().livenessReport(unreachable, other.clock());
                 other.send(this, () -> {
                     pendingRequests.remove(other.name);
-                    world.count("testimony");
+                    world.count("peer-liveness-report");
                     arbiter.liveness().recordPeerReport(other.name, livenessReport, requestNanos, clock());
                 });
             });
         }
         String betterLeader = arbiter.liveness().betterLeader(requestNanos);
         if (betterLeader != null) {
-            world.count("leader-handed-over");
-            world.eventQueue.log("master " + name + " hands the lead to " + betterLeader);
+            world.count("leadership-transferred");
+            world.eventQueue.log("master " + name + " transfers leadership to " + betterLeader);
             for (SimMaster other : world.masters) {
                 if (other.name.equals(betterLeader)) {
                     send(other, other::campaignNow);
@@ -467,7 +467,7 @@ final class SimMaster extends SimProcess {
             }
         }
         schedule(
-                RESPONSE_TIMEOUT, () -> response.completeExceptionally(new TimeoutException(name + " doesn't answer")));
+                RESPONSE_TIMEOUT, () -> response.completeExceptionally(new TimeoutException(name + " does not respond")));
         return response;
     }
 
@@ -523,7 +523,7 @@ final class SimMaster extends SimProcess {
             }
         }
         if (responder.recordHeartbeat(heartbeat, now, agent) != null) {
-            world.count("heartbeat-refused");
+            world.count("heartbeat-rejected");
         } else if (arbiter.isLeader()) {
             decide(agent.server.group.name);
             sendResponses();
@@ -624,7 +624,7 @@ final class SimMaster extends SimProcess {
             if (desired != null
                     && !desired.withOtherMembers(sent.otherMembers()).equals(sent)) {
                 throw new InvariantChecker.Violation(
-                        "2 an answer says what is wanted now", "sent " + sent + ", wanted " + desired);
+                        "2 responses carry the current goal", "sent " + sent + ", but the current goal is " + desired);
             }
             world.sendResponse(this, reply.path(), reply.response());
         }

@@ -364,7 +364,7 @@ final class SimServer extends SimProcess {
         previousHistoryEnd = 0;
         replaceLog(List.copyOf(log.subList(0, keptCount)));
         if (keptCount == 0) {
-            group.world.count("came-back-empty");
+            group.world.count("restarted-empty");
         }
     }
 
@@ -449,7 +449,7 @@ final class SimServer extends SimProcess {
         if (!isUp()) {
             return;
         }
-        group.world.eventQueue.log("server " + name + " ended: " + reason);
+        group.world.eventQueue.log("server " + name + " exited: " + reason);
         String exitedInstance = instance();
         unacknowledgedAtCrash = pendingCommits.size();
         clientsConnected = false;
@@ -507,7 +507,7 @@ final class SimServer extends SimProcess {
         if (isRedis()) {
             return;
         }
-        crash("its data is given up");
+        crash("its data is discarded");
         clearData();
         boot(20_000_000);
     }
@@ -541,10 +541,10 @@ final class SimServer extends SimProcess {
             prior = PriorPosition.NONE;
             loadSnapshot(from.log, from.history);
             rebuilding = false;
-            group.world.eventQueue.log(name + " holds a copy of " + from.name + "'s: " + offset());
+            group.world.eventQueue.log(name + " is cloned from " + from.name + "'s: " + offset());
             return;
         }
-        crash("provisioned anew from " + from.name);
+        crash("reprovisioned from " + from.name);
         rebuilding = false;
         clearData();
         from.log.stream()
@@ -610,7 +610,7 @@ final class SimServer extends SimProcess {
         }
         boolean positionKnown = isMysql() || replica.lastStored == 0 || log.contains(replica.lastStored);
         if (!positionKnown) {
-            group.world.count("source-refused-replica");
+            group.world.count("source-rejected-replica");
             replica.diverged = true;
             return;
         }
@@ -670,7 +670,7 @@ final class SimServer extends SimProcess {
         if (dump != from) {
             return;
         }
-        group.world.count("copied-by-following");
+        group.world.count("full-resync");
         group.world.invariants.onReplicating(this, from.source());
         loadSnapshot(transactions, sourceHistory);
         synced = true;
@@ -791,7 +791,7 @@ final class SimServer extends SimProcess {
             return;
         }
         int sequence = Math.max(1, stored[number].length());
-        group.world.eventQueue.log(name + " gets a transaction of its own: " + number + ":" + sequence);
+        group.world.eventQueue.log(name + " commits a local transaction: " + number + ":" + sequence);
         errant.set(sequence);
         stored[number].set(sequence);
         visible[number].set(sequence);
@@ -1141,7 +1141,7 @@ final class SimServer extends SimProcess {
         if (!isResponsive()) {
             return;
         }
-        group.world.eventQueue.log("somebody meddles with " + name + " (" + kind + ")");
+        group.world.eventQueue.log("an operator changes the settings of " + name + " (" + kind + ")");
         if (kind == 0) {
             semiSync = !semiSync;
             disconnectReceiver();

@@ -8,6 +8,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.state.DrillPolicy;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
@@ -185,7 +186,7 @@ public final class Simulation {
         while (world.eventQueue.step(faultsEndNanos)) {
             // Each event checks the invariants it could break.
         }
-        world.eventQueue.log("everything heals");
+        world.eventQueue.log("all faults end");
         faults.healAll();
         long healedNanos = world.eventQueue.now();
         runOperator(world, healedNanos);
@@ -204,7 +205,7 @@ public final class Simulation {
             String reason = world.invariants.unhealthyReason(group, healedNanos);
             if (reason != null) {
                 throw new InvariantChecker.Violation(
-                        "liveness", "group " + group.name + " isn't well: " + reason + "; " + world.explain(group));
+                        "liveness", "group " + group.name + " is unhealthy: " + reason + "; " + world.explain(group));
             }
         }
         SimEndpoints endpoints = world.endpoints;
@@ -238,12 +239,12 @@ public final class Simulation {
                 // Nobody rebuilds what was removed, and joins only where it fits.
                 if (committed.history().membership().removed().contains(server.name)) {
                     if (world.random.percent(10)) {
-                        world.count("provisioned-anew-removed");
+                        world.count("reprovisioned-removed");
                         server.provision(primary);
                     }
                 } else if (world.explainJoin(group).startsWith(server.name + " has errant transactions ")) {
-                    world.count("rebuilt-stranger");
-                    world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "person", "it may go"));
+                    world.count("rebuilt-non-member");
+                    world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "its data can be discarded"));
                 }
                 continue;
             }
@@ -251,7 +252,7 @@ public final class Simulation {
                 // It may have parted from an earlier one, and was promoted all the same.
                 server.diverged = false;
             } else if (server.diverged) {
-                world.count("provisioned-anew-parted");
+                world.count("reprovisioned-diverged");
                 server.provision(primary);
             } else if (member.status() == MembershipStatus.OUT_OF_SYNC
                     && member.donor() == null
@@ -260,7 +261,7 @@ public final class Simulation {
                             // What a primary's commits wait for isn't in its position, and this one alone could
                             // acknowledge it.
                             || world.explainJoin(group).startsWith(server.name + " has errant transactions "))) {
-                world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "person", "it has parted"));
+                world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "errant transactions"));
             }
         }
     }
@@ -280,7 +281,6 @@ public final class Simulation {
     private static final long PROMOTE_WAIT = 4 * SECOND;
 
     private static final Pattern REMEDY = Pattern.compile("hactl promote \\S+ (\\S+) --accept-data-loss");
-    private static final Pattern BLOCKED = Pattern.compile("(SELECT_FAILOVER_CANDIDATE|CANDIDATE_LOST) blocks");
 
     /** Acts as a watching operator: ends pauses, names the primary, and accepts a loss if nothing else helps. */
     private static void runOperator(World world, long healedNanos) {
@@ -288,12 +288,12 @@ public final class Simulation {
             for (SimGroup group : world.groups) {
                 Group committed = world.committed(group);
                 if (committed != null && committed.maintenance().pause() != null) {
-                    world.command(new AdminCommand.Resume(group.name, null, "person", "all is well"));
+                    world.command(new AdminCommand.Resume(group.name, null, "operator", "the faults are over"));
                 }
                 for (String member : committed == null
                         ? List.<String>of()
                         : committed.maintenance().overrides().fenced().keySet()) {
-                    world.command(new AdminCommand.Unfence(group.name, member, "person", "all is well"));
+                    world.command(new AdminCommand.Unfence(group.name, member, "operator", "the faults are over"));
                 }
                 if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
                     world.takeOver(group);
@@ -307,40 +307,43 @@ public final class Simulation {
                 if (world.restores > 0) {
                     MasterRestoreFaults.runOperator(world, group, waiting);
                 }
-                if (!waiting && world.explain(group).contains("LOG_OUTDATED blocks")) {
+                if (!waiting && world.isBlockedBy(group, Rule.LOG_OUTDATED)) {
                     continue;
                 }
                 if (!waiting && committed == null) {
                     SimServer candidate = likelyPrimary(world, group);
                     CommandOutcome outcome = world.command(new AdminCommand.Promote(
-                            group.name, candidate.name, false, 0, "person", "it was the primary"));
+                            group.name, candidate.name, false, 0, "operator", "it was the primary"));
                     if (outcome != null
                             && outcome.message().contains("--accept-data-loss")
                             && (world.random.percent(30) || world.eventQueue.now() > healedNanos + 2 * GRACE_PERIOD)) {
-                        world.count("a-person-had-to-accept-loss");
+                        world.count("operator-accepted-data-loss");
                         world.command(new AdminCommand.Promote(
-                                group.name, candidate.name, true, 0, "person", "it is the newest"));
+                                group.name, candidate.name, true, 0, "operator", "it is the most advanced"));
                     }
-                } else if (!waiting && BLOCKED.matcher(world.explain(group)).find() && world.random.percent(50)) {
+                } else if (!waiting
+                        && (world.isBlockedBy(group, Rule.SELECT_FAILOVER_CANDIDATE)
+                                || world.isBlockedBy(group, Rule.CANDIDATE_LOST))
+                        && world.random.percent(50)) {
                     SimServer other = group.servers.get(world.random.nextInt(group.servers.size()));
                     group.lastPromoteNanos = world.eventQueue.now();
-                    world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "person", "another"));
+                    world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "operator", "try another member"));
                 } else if (!waiting && world.explain(group).contains("accept-data-loss")) {
-                    world.count("a-person-had-to-accept-loss");
+                    world.count("operator-accepted-data-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);
                     // One that was chosen and can't open is given up by a command that loses nothing.
-                    if (completeServer != null && !world.explain(group).contains("CANDIDATE_LOST blocks")) {
+                    if (completeServer != null && !world.isBlockedBy(group, Rule.CANDIDATE_LOST)) {
                         throw new InvariantChecker.Violation(
-                                "17 nobody is asked for what isn't lost",
-                                "a person must accept a loss though " + completeServer
-                                        + " runs and holds every acknowledged write; " + world.explain(group));
+                                "17 no needless data-loss override",
+                                "an operator must accept data loss although " + completeServer
+                                        + " is running and has every acknowledged write; " + world.explain(group));
                     }
                     group.lastPromoteNanos = world.eventQueue.now();
                     Matcher remedy = REMEDY.matcher(world.explain(group));
                     SimServer target = remedy.find() && world.random.percent(70)
                             ? group.server(remedy.group(1))
                             : group.servers.get(world.random.nextInt(group.servers.size()));
-                    world.command(new AdminCommand.Promote(group.name, target.name, true, 0, "person", "no proof"));
+                    world.command(new AdminCommand.Promote(group.name, target.name, true, 0, "operator", "no proof"));
                 }
             }
             runOperator(world, healedNanos);

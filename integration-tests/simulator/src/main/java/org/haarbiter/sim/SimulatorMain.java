@@ -62,7 +62,7 @@ public final class SimulatorMain {
 
     private static void usage(String option) {
         System.err.println(
-                "'" + option + "' isn't understood (--seeds N, --from N, --step N, --seed N, --groups N, --verbose)");
+                "'" + option + "' is not a valid option (--seeds N, --from N, --step N, --seed N, --groups N, --verbose)");
         System.exit(2);
     }
 
@@ -111,12 +111,12 @@ public final class SimulatorMain {
     private static void report(Simulation.Result result, int groups, PrintStream out) {
         if (result.invariant() == null) {
             result.recentEvents().forEach(out::println);
-            out.println("seed " + result.seed() + " holds");
+            out.println("seed " + result.seed() + " passed");
             return;
         }
         out.println("---- seed " + result.seed() + " failed: " + result.message());
         result.recentEvents().forEach(out::println);
-        out.println("again: scripts/bench.sh simulate --seed " + result.seed()
+        out.println("reproduce with: scripts/bench.sh simulate --seed " + result.seed()
                 + (groups > 0 ? " --groups " + groups : "") + " --verbose");
     }
 }

@@ -143,14 +143,14 @@ final class World {
     /** Takes a released group over. These masters play the other cluster too: they know nothing of the group but its agents' reports. */
     void takeOver(SimGroup group) {
         if (invariants.latestState().registeredGroup(group.name) != null) {
-            command(new AdminCommand.TakeOverGroup(group.name, true, "person", "it moves"));
+            command(new AdminCommand.TakeOverGroup(group.name, true, "operator", "group move"));
             return;
         }
         List<String> addresses =
                 group.servers.stream().map(server -> server.address.toString()).toList();
         String kind = group.kind.name().toLowerCase(Locale.ROOT);
         command(new AdminCommand.RegisterGroup(
-                group.name, new GroupRegistration(group.kind.toString(), kind, addresses), null, "person", "it moves"));
+                group.name, new GroupRegistration(group.kind.toString(), kind, addresses), null, "operator", "group move"));
     }
 
     void start() {
@@ -264,7 +264,7 @@ final class World {
             return null;
         }
         CommandOutcome outcome = leader.command(command);
-        count("command-" + command.getClass().getSimpleName() + (outcome.entry() == null ? "-refused" : ""));
+        count("command-" + command.getClass().getSimpleName() + (outcome.entry() == null ? "-rejected" : ""));
         eventQueue.log("command " + command + ": " + outcome.message());
         return outcome;
     }
@@ -289,6 +289,15 @@ final class World {
         return text.toString();
     }
 
+    /** True if there is a leader, and this rule blocks the group. */
+    boolean isBlockedBy(SimGroup group, Rule rule) {
+        SimMaster leader = leader();
+        return leader != null
+                && leader.arbiter().explain(group.name, leader.clock(), timestampMillis()).stream()
+                        .anyMatch(explanation -> explanation.rule() == rule
+                                && explanation.outcome().equals("blocks"));
+    }
+
     /** The explanation of rule MEMBER_JOINS, as {@code hactl why} shows it. */
     String explainJoin(SimGroup group) {
         SimMaster leader = leader();
@@ -311,7 +320,7 @@ final class World {
         String kind = entry.getClass().getSimpleName();
         if (entry instanceof SwitchEntries.SwitchStarted e) {
             return kind + " " + e.group() + " from epoch " + e.baseEpoch() + " " + e.trigger()
-                    + (e.switchover() ? " planned" : "") + (e.target() == null ? "" : " to " + e.target())
+                    + (e.switchover() ? " switchover" : "") + (e.target() == null ? "" : " to " + e.target())
                     + (e.acceptDataLoss() ? " accepting data loss" : "");
         }
         if (entry instanceof SwitchEntries.CandidateSelected e) {
@@ -331,7 +340,7 @@ final class World {
             return kind + " " + e.group() + " epoch " + e.epoch() + " " + e.requiredAcks();
         }
         if (entry instanceof MemberEntries.GroupAdopted e) {
-            return kind + " " + e.group() + " " + e.initial().primary() + " acknowledgers "
+            return kind + " " + e.group() + " " + e.initial().primary() + " required acks "
                     + e.initial().requiredAcks();
         }
         return kind + " " + entry.group();

@@ -155,7 +155,7 @@ final class MutantRunner {
         synchronized (results) {
             if (!failures.isEmpty()) {
                 int index = failures.firstKey();
-                throw new IllegalStateException("bug '" + mutants.get(index).description() + "'", failures.get(index));
+                throw new IllegalStateException("mutant '" + mutants.get(index).description() + "'", failures.get(index));
             }
             return List.copyOf(results.values());
         }
@@ -262,7 +262,7 @@ final class MutantRunner {
             List<String> options = List.of("-nowarn", "-proc:none", "-cp", System.getProperty("java.class.path"));
             if (!compiler.getTask(diagnostics, memory, null, options, null, List.of(in))
                     .call()) {
-                throw new IllegalStateException(file + " with the planted bug doesn't compile: " + diagnostics);
+                throw new IllegalStateException(file + " does not compile with the mutation: " + diagnostics);
             }
         }
         TreeMap<String, byte[]> bytes = new TreeMap<>();

@@ -22,7 +22,7 @@ class SeedsTest {
                 .as("small fleets")
                 .isTrue();
         assertThat(SimulatorMain.runSeeds(1, 1, 1, SEEDS / 10, System.out))
-                .as("a larger one")
+                .as("a larger fleet")
                 .isTrue();
     }
 }

@@ -38,13 +38,13 @@ class WithoutMastersTest {
             while (world.eventQueue.now() < deadline) {
                 run(world, world.eventQueue.now() + SECOND / 10);
                 assertThat(world.invariants.unhealthyReason(group, world.eventQueue.now() - MAX_WRITE_GAP_NANOS))
-                        .as("what is wrong, seed %s", seed)
+                        .as("unhealthy reason, seed %s", seed)
                         .isNull();
             }
             world.masters.forEach(SimMaster::start);
             run(world, world.eventQueue.now() + 5 * SECOND);
             assertThat(world.invariants.unhealthyReason(group, world.eventQueue.now() - MAX_WRITE_GAP_NANOS))
-                    .as("what is wrong once masters are back, seed %s", seed)
+                    .as("unhealthy reason after the masters return, seed %s", seed)
                     .isNull();
             assertThat(switchCount(world)).as("switches, seed %s", seed).isEqualTo(switchCount);
         }
@@ -68,7 +68,7 @@ class WithoutMastersTest {
             world.network.heal();
             run(world, world.eventQueue.now() + 3 * SECOND);
             assertThat(primary.probe().writable())
-                    .as("it opens again where all its peers permit it, seed %s", seed)
+                    .as("it is writable again once all peers grant a lease, seed %s", seed)
                     .isEqualTo(policy == QuorumLossPolicy.PEER_LEASE);
         }
     }

@@ -2,6 +2,7 @@ package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
@@ -229,7 +230,8 @@ public final class CandidateSelector {
                             + (group.primaryTerm().unmanagedAcks().isEmpty()
                                     ? " exist on no server"
                                     : " can exist only on "
-                                            + group.primaryTerm().unmanagedAcks()));
+                                            + group.primaryTerm().unmanagedAcks()),
+                    Map.of(CandidateSelected.COMPARED_MEMBERS, "all"));
         }
         return new Block(
                 "cannot prove that no write is lost: " + (proofGap != null ? proofGap : noCandidateReason(sealed))
@@ -453,6 +455,16 @@ public final class CandidateSelector {
             Position targetPosition,
             List<ReceivedReport> sealed,
             String proof) {
+        return select(snapshot, candidate, targetPosition, sealed, proof, Map.of());
+    }
+
+    private static Fire select(
+            GroupSnapshot snapshot,
+            ReceivedReport candidate,
+            Position targetPosition,
+            List<ReceivedReport> sealed,
+            String proof,
+            Map<String, String> proofEvidence) {
         Group group = snapshot.adopted();
         TreeSet<String> compatible = new TreeSet<>();
         // A primary's replicas cannot be ahead of it unless it has lost data. For any other candidate, only sealed
@@ -471,6 +483,7 @@ public final class CandidateSelector {
         }
         TreeMap<String, String> evidence = new TreeMap<>(snapshot.evidence());
         evidence.putAll(snapshot.timestamps().switchDurations());
+        evidence.putAll(proofEvidence);
         return new Fire(
                 new CandidateSelected(
                         group.name(),

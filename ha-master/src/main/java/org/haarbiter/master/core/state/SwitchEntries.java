@@ -324,6 +324,10 @@ public final class SwitchEntries {
             long timestampMillis)
             implements AtEpoch {
         /** Copies the collections. */
+
+        /** An evidence key, present if the proof is a comparison of all members after a restart instead of their acks. */
+        public static final String COMPARED_MEMBERS = "compared_members";
+
         public CandidateSelected {
             compatible = Collections.unmodifiableSortedSet(new TreeSet<>(compatible));
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
