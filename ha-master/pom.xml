@@ -8,6 +8,7 @@
   <name>HA Arbiter: the quorum that decides</name>
 
   <properties>
+    <commonmark.version>0.24.0</commonmark.version>
     <package.component>master</package.component>
     <!-- The native library of the Raft log store. -->
     <package.architecture>amd64</package.architecture>
@@ -48,6 +49,10 @@
     <dependency><groupId>org.webjars.npm</groupId><artifactId>lit-html</artifactId><version>3.3.2</version>
       <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
+    <!-- Renders the documentation that alerts link to. -->
+    <dependency><groupId>org.commonmark</groupId><artifactId>commonmark</artifactId><version>${commonmark.version}</version></dependency>
+    <dependency><groupId>org.commonmark</groupId><artifactId>commonmark-ext-gfm-tables</artifactId><version>${commonmark.version}</version></dependency>
+    <dependency><groupId>org.commonmark</groupId><artifactId>commonmark-ext-heading-anchor</artifactId><version>${commonmark.version}</version></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>simpleclient</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId></dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>runtime</scope></dependency>
@@ -56,6 +61,11 @@
   </dependencies>
 
   <build>
+    <resources>
+      <resource><directory>src/main/resources</directory></resource>
+      <!-- Served by DocumentationPages. -->
+      <resource><directory>../docs</directory><targetPath>docs</targetPath></resource>
+    </resources>
     <plugins>
       <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId></plugin>
     </plugins>

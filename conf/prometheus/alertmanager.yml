@@ -1,4 +1,4 @@
-# Routing: everything by mail, critical alerts also by chat and SMS, switches by chat only. Replace the addresses;
+# Routing: warnings by email, critical alerts by email, chat and SMS, and info alerts by chat. Replace the addresses;
 # check with: amtool check-config alertmanager.yml
 global:
   smtp_smarthost: mail.example.com:587
@@ -15,7 +15,7 @@ route:
   repeat_interval: 4h
   routes:
     - matchers: [severity="critical"]
-      receiver: everybody
+      receiver: on-call
       group_wait: 0s
       repeat_interval: 30m
     - matchers: [severity="info"]
@@ -26,7 +26,7 @@ inhibit_rules:
   # Without a leader, the other alerts are consequences or cannot be evaluated.
   - source_matchers: [alertname="ArbiterNoLeader"]
     target_matchers: [alertname=~"ArbiterGroup.*|ArbiterSwitch.*|ArbiterMember.*|ArbiterCannotFailOver"]
-  # A lost site is one message, not one for each of its groups.
+  # A site outage sends one notification instead of one per group.
   - source_matchers: [alertname="ArbiterMassFailure"]
     target_matchers: [alertname=~"ArbiterGroupWithoutPrimary|ArbiterCriticalProblem|ArbiterMember.*|ArbiterAgent.*"]
   - source_matchers: [alertname="ArbiterGroupWithoutPrimary"]
@@ -48,7 +48,7 @@ receivers:
     webhook_configs:
       # A bot that accepts Alertmanager's JSON. Slack and Teams have their own receivers: slack_configs, msteams_configs.
       - url: https://chat.example.com/hooks/databases
-  - name: everybody
+  - name: on-call
     email_configs:
       - to: databases@example.com
         send_resolved: true

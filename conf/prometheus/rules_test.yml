@@ -1,10 +1,12 @@
 # Tests each alert of rules.yml with one series that fires it and one that does not: promtool test rules rules_test.yml
+# The series *master is the live master that the runbook links point to.
 rule_files: [rules.yml]
 evaluation_interval: 10s
 tests:
   - name: ArbiterNoLeader fires
     interval: 10s
     input_series:
+      - &master {series: 'up{job="ha-master", instance="m1:7301"}', values: '1x120'}
       - {series: 'ha_master_leader{instance="m1"}', values: '0x30'}
       - {series: 'ha_master_leader{instance="m2"}', values: '0x30'}
     alert_rule_test:
@@ -13,9 +15,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical"}
             exp_annotations:
-              summary: "No master leads, or two say so"
-              description: "0 masters say that they lead (must be 1), so no switch can happen. Primaries go on while their replicas' agents permit it. Ask 'hactl status'."
-              runbook_url: "docs/how-to/troubleshooting.md#no-master-is-reachable"
+              summary: "The arbiter cluster does not have exactly one leader"
+              description: "0 masters report being the leader (expected 1). Without a leader there is no failover or switchover. Primaries stay writable while their replicas' agents renew their leases. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no-master-is-reachable"
   - name: ArbiterNoLeader is quiet
     interval: 10s
     input_series:
@@ -28,6 +30,7 @@ tests:
   - name: ArbiterMasterDown fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'up{job="ha-master", instance="m3"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -35,9 +38,9 @@ tests:
         exp_alerts:
           - exp_labels: {job: "ha-master", instance: "m3", severity: "warning"}
             exp_annotations:
-              summary: "Master m3 doesn't answer"
-              description: "Prometheus can't read its metrics. The other masters go on while they are a majority: with three, one more must not be lost. Ask 'hactl status'."
-              runbook_url: "docs/how-to/troubleshooting.md#master_unreachable"
+              summary: "Master m3 is unreachable"
+              description: "Prometheus cannot scrape this master. Failover works as long as a majority of the masters is up. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#master_unreachable"
   - name: ArbiterMasterDown is quiet
     interval: 10s
     input_series:
@@ -49,6 +52,7 @@ tests:
   - name: ArbiterAgentDown fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'up{job="ha-agent", instance="db1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -56,9 +60,9 @@ tests:
         exp_alerts:
           - exp_labels: {job: "ha-agent", instance: "db1", severity: "warning"}
             exp_annotations:
-              summary: "Agent db1 doesn't answer"
-              description: "Prometheus can't read its metrics. An agent's death isn't its server's, but a primary without an agent can't renew its permission. See the journal of ha-agent on its host."
-              runbook_url: "docs/how-to/troubleshooting.md#agent_unreachable"
+              summary: "Agent db1 is unreachable"
+              description: "Prometheus cannot scrape this agent. Its server may still be running, but a primary cannot renew its lease without its agent. Check the ha-agent journal on that host."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#agent_unreachable"
   - name: ArbiterAgentDown is quiet
     interval: 10s
     input_series:
@@ -70,6 +74,7 @@ tests:
   - name: ArbiterMembersUnreachable fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_members_unreachable{instance="m1"}', values: '2x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -77,9 +82,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning"}
             exp_annotations:
-              summary: "The leader doesn't hear 2 member(s)"
-              description: "Their agents are silent or cut off from the leader. Ask 'hactl status'."
-              runbook_url: "docs/how-to/troubleshooting.md#agent_unreachable"
+              summary: "2 member(s) are unreachable"
+              description: "The leader receives no heartbeats from their agents, which are down or partitioned from it. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#agent_unreachable"
   - name: ArbiterMembersUnreachable is quiet
     interval: 10s
     input_series:
@@ -91,6 +96,7 @@ tests:
   - name: ArbiterGroupWithoutPrimary fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -98,9 +104,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", severity: "critical"}
             exp_annotations:
-              summary: "shop has no primary that takes writes"
-              description: "The leader hears of no primary of shop that is open for writes. Ask 'hactl why shop'."
-              runbook_url: "docs/how-to/troubleshooting.md#no-writable-primary"
+              summary: "Group shop has no writable primary"
+              description: "The leader knows of no primary that accepts writes. Run 'hactl why shop'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no-writable-primary"
   - name: ArbiterGroupWithoutPrimary is quiet
     interval: 10s
     input_series:
@@ -112,6 +118,7 @@ tests:
   - name: ArbiterSwitchStuck fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_groups{state="switching", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -119,9 +126,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical"}
             exp_annotations:
-              summary: "A switch gets nowhere"
-              description: "1 group(s) have been switching for a minute. Ask 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "docs/how-to/troubleshooting.md#no-writable-primary"
+              summary: "A failover or switchover is stuck"
+              description: "1 group(s) are switching, and switches have been in progress for over a minute. Run 'hactl status', then 'hactl why GROUP'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no-writable-primary"
   - name: ArbiterSwitchStuck is quiet
     interval: 10s
     input_series:
@@ -133,6 +140,7 @@ tests:
   - name: ArbiterGroupSwitched fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_group_epoch{group="shop", instance="m1"}', values: '3x8 4x22'}
     alert_rule_test:
       - eval_time: 2m
@@ -140,9 +148,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", severity: "info"}
             exp_annotations:
-              summary: "shop was switched"
-              description: "The epoch of shop grew within the last 5 minutes: a failover, a switchover or a person's promotion. 'hactl log shop' tells why, and on what evidence."
-              runbook_url: "docs/how-to/troubleshooting.md#a-group-was-switched"
+              summary: "Group shop had a failover or switchover"
+              description: "Its epoch increased in the last 5 minutes, because of a failover, a switchover or a manual promotion. Run 'hactl log shop' for the reason."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#a-group-was-switched"
   - name: ArbiterGroupSwitched is quiet
     interval: 10s
     input_series:
@@ -154,6 +162,7 @@ tests:
   - name: ArbiterGroupFlapping fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_group_epoch{group="shop", instance="m1"}', values: '1x4 2x4 3x4 4x18'}
     alert_rule_test:
       - eval_time: 4m
@@ -161,9 +170,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", severity: "warning"}
             exp_annotations:
-              summary: "shop goes to and fro"
-              description: "It was switched 3 times within 15 minutes. See 'hactl log shop'."
-              runbook_url: "docs/how-to/troubleshooting.md#failover_cooldown"
+              summary: "Group shop is flapping"
+              description: "It had 3 failovers or switchovers in the last 15 minutes. Run 'hactl log shop'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#failover_cooldown"
   - name: ArbiterGroupFlapping is quiet
     interval: 10s
     input_series:
@@ -175,6 +184,7 @@ tests:
   - name: ArbiterCannotFailOver fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_group_candidates{group="shop", instance="m1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -182,9 +192,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", severity: "warning"}
             exp_annotations:
-              summary: "No replica of shop could take over"
-              description: "No electable replica is heard, runs and has whole data. If the primary is lost now, shop stays without one. Ask 'hactl why shop'."
-              runbook_url: "docs/how-to/troubleshooting.md#no_eligible_candidate"
+              summary: "Group shop has no failover candidate"
+              description: "No electable replica is reachable, running and has complete data. If the primary fails now, it cannot be replaced. Run 'hactl why shop'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#no_eligible_candidate"
   - name: ArbiterCannotFailOver is quiet
     interval: 10s
     input_series:
@@ -196,6 +206,7 @@ tests:
   - name: ArbiterGroupNotAdopted fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_groups{state="not-adopted", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -203,9 +214,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning"}
             exp_annotations:
-              summary: "1 group(s) aren't adopted"
-              description: "Nothing protects a group that isn't adopted. Ask 'hactl status', then 'hactl why GROUP'."
-              runbook_url: "docs/how-to/troubleshooting.md#group_not_adopted"
+              summary: "1 group(s) are not adopted"
+              description: "A group has no automatic failover until it is adopted. Run 'hactl status', then 'hactl why GROUP'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#group_not_adopted"
   - name: ArbiterGroupNotAdopted is quiet
     interval: 10s
     input_series:
@@ -217,6 +228,7 @@ tests:
   - name: ArbiterMassFailure fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_mass_failure_suspected{instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -224,9 +236,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical"}
             exp_annotations:
-              summary: "Many primaries fell silent at once"
-              description: "A site is lost, or the leader is cut off: it asks the other masters before it acts. Ask 'hactl status'."
-              runbook_url: "docs/how-to/troubleshooting.md#mass_failure_suspected"
+              summary: "Many primaries became unreachable at once"
+              description: "Either a site is down or the leader is partitioned. The leader checks with the other masters before it starts failovers. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#mass_failure_suspected"
   - name: ArbiterMassFailure is quiet
     interval: 10s
     input_series:
@@ -238,6 +250,7 @@ tests:
   - name: ArbiterSwitchesQueued fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_switches_queued{instance="m1"}', values: '7x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -245,9 +258,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning"}
             exp_annotations:
-              summary: "7 group(s) wait for their turn to switch"
-              description: "So many primaries are lost that groups switch in turn, by priority. Ask 'hactl status'."
-              runbook_url: "docs/how-to/troubleshooting.md#switches_queued"
+              summary: "7 group(s) are queued for failover"
+              description: "The limit on concurrent failovers is reached, so groups fail over in order of priority. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#switches_queued"
   - name: ArbiterSwitchesQueued is quiet
     interval: 10s
     input_series:
@@ -259,6 +272,7 @@ tests:
   - name: ArbiterSplitBrain fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_server_writable{group="shop", member="a"}', values: '1x30'}
       - {series: 'ha_server_writable{group="shop", member="b"}', values: '1x30'}
     alert_rule_test:
@@ -267,9 +281,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", severity: "critical"}
             exp_annotations:
-              summary: "2 servers of shop take writes"
-              description: "Only one may. Ask 'hactl status' at once."
-              runbook_url: "docs/how-to/troubleshooting.md#split_brain"
+              summary: "Split brain: 2 servers of shop are writable"
+              description: "Only the primary may accept writes, or the data diverges. Run 'hactl status' immediately."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#split_brain"
   - name: ArbiterSplitBrain is quiet
     interval: 10s
     input_series:
@@ -282,6 +296,7 @@ tests:
   - name: ArbiterMemberDown fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_member_up{group="shop", member="b", site="north", instance="m1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -289,9 +304,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", severity: "warning"}
             exp_annotations:
-              summary: "b of shop is down"
-              description: "Its server doesn't answer its agent, or its agent isn't heard. Ask 'hactl status'."
-              runbook_url: "docs/how-to/troubleshooting.md#server_down"
+              summary: "Member b of shop is down"
+              description: "Its server does not respond to its agent, or the agent is unreachable. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#server_down"
   - name: ArbiterMemberDown is quiet
     interval: 10s
     input_series:
@@ -303,6 +318,7 @@ tests:
   - name: ArbiterServerUnhealthy fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_server_state{group="shop", member="b", state="rejecting", instance="db2"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -310,9 +326,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", state: "rejecting", severity: "warning"}
             exp_annotations:
-              summary: "b of shop is rejecting"
-              description: "hung: it doesn't answer, its disk may hang. rejecting: it turns clients or writes away, its disk may be full. unknown: its agent can't tell. Ask 'hactl status'."
-              runbook_url: "docs/how-to/troubleshooting.md#the-disk-is-full-or-hangs"
+              summary: "Server b of shop is unhealthy (rejecting)"
+              description: "A hung server does not respond, and may have a hung disk. A rejecting server rejects connections or writes, and may have a full disk. The state is unknown if the agent cannot probe the server. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#the-disk-is-full-or-hangs"
   - name: ArbiterServerUnhealthy is quiet
     interval: 10s
     input_series:
@@ -324,6 +340,7 @@ tests:
   - name: ArbiterReplicationStopped fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_replication_receiving{group="shop", member="b"}', values: '0x30'}
       - {series: 'ha_server_writable{group="shop", member="b"}', values: '0x30'}
       - {series: 'ha_server_state{group="shop", member="b", state="running"}', values: '1x30'}
@@ -333,9 +350,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", severity: "warning"}
             exp_annotations:
-              summary: "b of shop receives nothing"
-              description: "It runs, takes no writes, and has no input from a source. Ask 'hactl why shop'."
-              runbook_url: "docs/how-to/troubleshooting.md#replication_receiver_stopped"
+              summary: "Replication has stopped on b of shop"
+              description: "The server is running and read-only, but receives nothing from a source. Run 'hactl why shop'."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#replication_receiver_stopped"
   - name: ArbiterReplicationStopped is quiet
     interval: 10s
     input_series:
@@ -349,6 +366,7 @@ tests:
   - name: ArbiterReplicationLagHigh fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_replication_lag_seconds{group="shop", member="b"}', values: '45x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -356,9 +374,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", severity: "warning"}
             exp_annotations:
-              summary: "b of shop is 45 s behind"
-              description: "What a replica hasn't applied delays its promotion. See what its server does."
-              runbook_url: "docs/how-to/troubleshooting.md#replication_lag_high"
+              summary: "Replica b of shop lags by 45 s"
+              description: "A replica must apply its backlog before it is promoted, so lag prolongs a failover. Check its load and its long-running transactions."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#replication_lag_high"
   - name: ArbiterReplicationLagHigh is quiet
     interval: 10s
     input_series:
@@ -370,6 +388,7 @@ tests:
   - name: ArbiterAgentProblems fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_agent_problems{group="shop", member="b", code="DISK_FULL", severity="warning"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -377,9 +396,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", member: "b", code: "DISK_FULL", severity: "warning"}
             exp_annotations:
-              summary: "b of shop has the problem DISK_FULL"
-              description: "Its agent reports it. Run 'hactl status' for the message and 'hactl explain DISK_FULL' for the fix."
-              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
+              summary: "Member b of shop reports DISK_FULL"
+              description: "Run 'hactl status' for the message and 'hactl explain DISK_FULL' for the fix."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
   - name: ArbiterAgentProblems is quiet
     interval: 10s
     input_series:
@@ -391,6 +410,7 @@ tests:
   - name: ArbiterCriticalProblem fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_problems{group="shop", code="WRITES_WAITING_FOR_ACKS", severity="critical", instance="m1"}', values: '1x30'}
       - {series: 'ha_group_writable{group="shop", instance="m1"}', values: '1x30'}
       - {series: 'ha_problems{code="TLS_CERTIFICATE_REJECTED", severity="critical", instance="m2"}', values: '1x30'}
@@ -402,15 +422,16 @@ tests:
             exp_annotations:
               summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
               description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
-              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
           - exp_labels: {code: "TLS_CERTIFICATE_REJECTED", severity: "critical"}
             exp_annotations:
               summary: "Critical problem TLS_CERTIFICATE_REJECTED"
               description: "Run 'hactl status' for the message and 'hactl explain TLS_CERTIFICATE_REJECTED' for the fix."
-              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
   - name: ArbiterCriticalProblem ignores only the failover obstacles of groups under maintenance
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_problems{group="shop", code="MEMBER_IN_DOWNTIME", severity="info"}', values: '1x30'}
       - {series: 'ha_problems{group="shop", code="TOO_FEW_REPLICAS", severity="critical"}', values: '1x30'}
       - {series: 'ha_problems{group="shop", code="WRITES_WAITING_FOR_ACKS", severity="critical"}', values: '1x30'}
@@ -429,12 +450,12 @@ tests:
             exp_annotations:
               summary: "Critical problem WRITES_WAITING_FOR_ACKS in shop"
               description: "Run 'hactl status' for the message and 'hactl explain WRITES_WAITING_FOR_ACKS' for the fix."
-              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
           - exp_labels: {group: "bank", code: "TOO_FEW_REPLICAS", severity: "critical"}
             exp_annotations:
               summary: "Critical problem TOO_FEW_REPLICAS in bank"
               description: "Run 'hactl status' for the message and 'hactl explain TOO_FEW_REPLICAS' for the fix."
-              runbook_url: "docs/how-to/troubleshooting.md#troubleshooting"
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
   - name: ArbiterCriticalProblem is quiet
     interval: 10s
     input_series:
@@ -449,6 +470,7 @@ tests:
   - name: ArbiterAgentDisconnected fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_agent_masters_connected{instance="db1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -456,9 +478,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "db1", severity: "warning"}
             exp_annotations:
-              summary: "Agent db1 reaches 1 master(s)"
-              description: "Fewer than two: with none, its server is fenced when its permission ends."
-              runbook_url: "docs/how-to/troubleshooting.md#partial-network-partition"
+              summary: "Agent db1 is connected to 1 master(s)"
+              description: "It should be connected to at least two. If it reaches no master, its server is fenced when its lease expires, unless the other agents of the group renew the lease."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#partial-network-partition"
   - name: ArbiterAgentDisconnected is quiet
     interval: 10s
     input_series:
@@ -470,6 +492,7 @@ tests:
   - name: ArbiterHeartbeatsRejected fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_heartbeats_rejected_total{instance="m1"}', values: '0+6x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -477,9 +500,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "warning"}
             exp_annotations:
-              summary: "Master m1 refuses heartbeats"
-              description: "Two agents use one name, or one changed its address. 'hactl status' names it."
-              runbook_url: "docs/how-to/troubleshooting.md#duplicate_agent"
+              summary: "Master m1 is rejecting heartbeats"
+              description: "Two agents use the same member name, or a member's address has changed. 'hactl status' names the member."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#duplicate_agent"
   - name: ArbiterHeartbeatsRejected is quiet
     interval: 10s
     input_series:
@@ -491,6 +514,7 @@ tests:
   - name: ArbiterHeartbeatsDropped fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_heartbeats_dropped_total{instance="m1"}', values: '0+6x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -498,9 +522,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "warning"}
             exp_annotations:
-              summary: "Master m1 can't keep up with its agents"
-              description: "It drops heartbeats: its machine is too small or too busy."
-              runbook_url: "docs/how-to/troubleshooting.md#overloaded-master"
+              summary: "Master m1 is dropping heartbeats"
+              description: "It cannot process them fast enough, because its host is undersized or overloaded."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#overloaded-master"
   - name: ArbiterHeartbeatsDropped is quiet
     interval: 10s
     input_series:
@@ -512,6 +536,7 @@ tests:
   - name: ArbiterAuditFailing fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_audit_failing{instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -519,9 +544,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "warning"}
             exp_annotations:
-              summary: "Master m1 can't write its switch log"
-              description: "Its disk is full, or the file's permissions are wrong. Nothing is lost: the log keeps the newest entries and they are written once it can be. 'hactl status' names the file."
-              runbook_url: "docs/how-to/troubleshooting.md#audit_log_unwritable"
+              summary: "Master m1 cannot write its audit log"
+              description: "The disk is full, or the file's permissions are wrong. The newest entries are retained, and written once the file is writable again. 'hactl status' names the file."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#audit_log_unwritable"
   - name: ArbiterAuditFailing is quiet
     interval: 10s
     input_series:
@@ -533,6 +558,7 @@ tests:
   - name: ArbiterBackupFailing fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_problems{group="", code="BACKUP_OVERDUE", severity="warning", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -542,7 +568,7 @@ tests:
             exp_annotations:
               summary: "A master has missed its scheduled backup"
               description: "'hactl status' names the master and the cause."
-              runbook_url: "docs/how-to/troubleshooting.md#backup_failed"
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#backup_failed"
   - name: ArbiterBackupFailing is quiet
     interval: 10s
     input_series:
@@ -554,6 +580,7 @@ tests:
   - name: ArbiterDnsPending fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_dns_pending{group="shop", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -561,9 +588,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "shop", severity: "critical"}
             exp_annotations:
-              summary: "The names of shop aren't shown everywhere"
-              description: "A DNS server doesn't show them yet: clients may not find the primary. 'hactl dns' names the server."
-              runbook_url: "docs/how-to/troubleshooting.md#dns_pending"
+              summary: "DNS records of shop are not up to date"
+              description: "At least one DNS server does not return the current records, so clients may not find the primary. 'hactl dns' names the server."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#dns_pending"
   - name: ArbiterDnsPending is quiet
     interval: 10s
     input_series:
@@ -575,6 +602,7 @@ tests:
   - name: ArbiterDnsServerBehind fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_dns_server_groups_behind{server="10.0.0.53:53", instance="m1"}', values: '3x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -582,9 +610,9 @@ tests:
         exp_alerts:
           - exp_labels: {server: "10.0.0.53:53", severity: "warning"}
             exp_annotations:
-              summary: "The DNS server 10.0.0.53:53 is behind"
-              description: "It doesn't show the names of 3 group(s) as they should be, or can't be asked. 'hactl dns' names them."
-              runbook_url: "docs/how-to/troubleshooting.md#dns_pending"
+              summary: "DNS server 10.0.0.53:53 is out of date"
+              description: "It returns stale records for 3 group(s), or does not respond. 'hactl dns' lists the groups."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#dns_pending"
   - name: ArbiterDnsServerBehind is quiet
     interval: 10s
     input_series:
@@ -596,6 +624,7 @@ tests:
   - name: ArbiterDnsMasterBehind fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_dns_serial{zone="db.test", instance="m1"}', values: '7x30'}
       - {series: 'ha_dns_serial{zone="db.test", instance="m2"}', values: '5x30'}
     alert_rule_test:
@@ -604,9 +633,9 @@ tests:
         exp_alerts:
           - exp_labels: {zone: "db.test", severity: "warning"}
             exp_annotations:
-              summary: "A master answers for db.test from an old entry"
-              description: "Its DNS server is 2 entries of the log behind the others."
-              runbook_url: "docs/how-to/troubleshooting.md#the-embedded-dns-server-returns-servfail"
+              summary: "A master serves stale records for db.test"
+              description: "Its embedded DNS server is 2 log entries behind the other masters."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#the-embedded-dns-server-returns-servfail"
   - name: ArbiterDnsMasterBehind is quiet
     interval: 10s
     input_series:
@@ -619,6 +648,7 @@ tests:
   - name: ArbiterDnsSecondaryBehind fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_dns_secondary_behind{zone="db.test", secondary="10.0.0.53:53", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -626,9 +656,9 @@ tests:
         exp_alerts:
           - exp_labels: {zone: "db.test", secondary: "10.0.0.53:53", severity: "warning"}
             exp_annotations:
-              summary: "The secondary 10.0.0.53:53 of db.test is behind"
-              description: "It doesn't acknowledge changes, so it may serve what is old."
-              runbook_url: "docs/how-to/troubleshooting.md#dns_pending"
+              summary: "Secondary 10.0.0.53:53 of db.test is out of date"
+              description: "It has not acknowledged the latest zone change, so it may serve stale records."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#dns_pending"
   - name: ArbiterDnsSecondaryBehind is quiet
     interval: 10s
     input_series:
@@ -640,6 +670,7 @@ tests:
   - name: ArbiterDnsServfail fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_dns_responses_total{rcode="SERVFAIL", instance="m1"}', values: '0+6x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -647,9 +678,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "warning"}
             exp_annotations:
-              summary: "The DNS server of master m1 answers SERVFAIL"
-              description: "It has started, and isn't caught up with the log."
-              runbook_url: "docs/how-to/troubleshooting.md#the-embedded-dns-server-returns-servfail"
+              summary: "The embedded DNS server of master m1 returns SERVFAIL"
+              description: "The master has not caught up with the Raft log since it started."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#the-embedded-dns-server-returns-servfail"
   - name: ArbiterDnsServfail is quiet
     interval: 10s
     input_series:
@@ -661,6 +692,7 @@ tests:
   - name: ArbiterEndpointUnhealthy fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_endpoint_healthy{group="web", endpoint="a", instance="m1"}', values: '0x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -669,8 +701,8 @@ tests:
           - exp_labels: {group: "web", endpoint: "a", severity: "warning"}
             exp_annotations:
               summary: "Endpoint a of web is unhealthy"
-              description: "'hactl endpoint show web' says why."
-              runbook_url: "docs/how-to/troubleshooting.md#endpoint_unhealthy"
+              description: "Run 'hactl endpoint show web' for the reason."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#endpoint_unhealthy"
   - name: ArbiterEndpointUnhealthy is quiet
     interval: 10s
     input_series:
@@ -682,6 +714,7 @@ tests:
   - name: ArbiterNoHealthyEndpoint fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_endpoint_healthy{group="web", endpoint="a", instance="m1"}', values: '0x30'}
       - {series: 'ha_endpoint_healthy{group="web", endpoint="b", instance="m1"}', values: '0x30'}
     alert_rule_test:
@@ -690,9 +723,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "web", severity: "critical"}
             exp_annotations:
-              summary: "No endpoint of web is healthy"
-              description: "Clients are sent to those that served last. 'hactl endpoint show web' says why."
-              runbook_url: "docs/how-to/troubleshooting.md#endpoint_unhealthy"
+              summary: "Endpoint group web has no healthy endpoint"
+              description: "DNS keeps returning the endpoints that served last. Run 'hactl endpoint show web' for the reason."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#endpoint_unhealthy"
   - name: ArbiterNoHealthyEndpoint is quiet
     interval: 10s
     input_series:
@@ -705,6 +738,7 @@ tests:
   - name: ArbiterEndpointShareLimited fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_endpoint_group_share_limited{group="web", instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -712,9 +746,9 @@ tests:
         exp_alerts:
           - exp_labels: {group: "web", severity: "warning"}
             exp_annotations:
-              summary: "What is left of web can't hold its clients"
-              description: "A part of them is sent elsewhere than they would go, or it is overloaded. 'hactl endpoint show web' tells the shares."
-              runbook_url: "docs/how-to/troubleshooting.md#endpoint_capacity_exceeded"
+              summary: "The healthy endpoints of web have too little capacity"
+              description: "Some clients are sent to other endpoints than usual, or the remaining endpoints are overloaded. Run 'hactl endpoint show web' for the traffic shares."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#endpoint_capacity_exceeded"
   - name: ArbiterEndpointShareLimited is quiet
     interval: 10s
     input_series:
@@ -726,6 +760,7 @@ tests:
   - name: ArbiterCertificateExpiring fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_certificate_expiry_timestamp_seconds{instance="m1"}', values: '864240x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -733,9 +768,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "critical"}
             exp_annotations:
-              summary: "A certificate of m1 ends in 10d 0h 0m 0s"
+              summary: "A certificate of m1 expires in 10d 0h 0m 0s"
               description: "Expiry closes open connections. If the certificates of the masters and agents expire together, all writes stop. Renew them; no restart is needed."
-              runbook_url: "docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterCertificateExpiring is quiet
     interval: 10s
     input_series:
@@ -747,6 +782,7 @@ tests:
   - name: ArbiterCertificateFilesUnusable fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_certificate_files_unusable{instance="m1"}', values: '1x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -754,9 +790,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "m1", severity: "warning"}
             exp_annotations:
-              summary: "m1 can't use its TLS files as they are now"
-              description: "It goes on with those that it read before; its log says what is wrong."
-              runbook_url: "docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
+              summary: "m1 cannot load its changed TLS files"
+              description: "It keeps using the files that it loaded before. Its log has the reason."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterCertificateFilesUnusable is quiet
     interval: 10s
     input_series:
@@ -768,6 +804,7 @@ tests:
   - name: ArbiterRequestsRejected fires
     interval: 10s
     input_series:
+      - *master
       - {series: 'ha_requests_rejected_total{instance="m1", port="admin", reason="access"}', values: '0+5x30'}
     alert_rule_test:
       - eval_time: 4m
@@ -775,9 +812,9 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "m1", port: "admin", reason: "access", severity: "warning"}
             exp_annotations:
-              summary: "m1 refuses what comes to its port admin: access"
-              description: "A certificate is wrong, a program asks too often, or somebody knocks. Its log names the addresses."
-              runbook_url: "docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
+              summary: "m1 is rejecting requests on its admin port (access)"
+              description: "A client has an invalid certificate, exceeds a limit, or is not authorized. The log of that process lists the client addresses."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#rejected-or-expiring-certificate"
   - name: ArbiterRequestsRejected is quiet
     interval: 10s
     input_series:
@@ -832,3 +869,27 @@ tests:
       - eval_time: 4m
         alertname: ArbiterAgentProblems
         exp_alerts: []
+  - name: runbook links move to another master when theirs goes down
+    interval: 10s
+    input_series:
+      - {series: 'up{job="ha-master", instance="m1:7301"}', values: '1x5 0x24'}
+      - {series: 'up{job="ha-master", instance="m2:7301"}', values: '0x5 1x24'}
+    promql_expr_test:
+      - expr: arbiter:runbook:info
+        eval_time: 30s
+        exp_samples:
+          - {labels: 'arbiter:runbook:info{url="http://m1:7301/docs/how-to/troubleshooting.md"}', value: 1}
+      - expr: arbiter:runbook:info
+        eval_time: 70s
+        exp_samples:
+          - {labels: 'arbiter:runbook:info{url="http://m2:7301/docs/how-to/troubleshooting.md"}', value: 1}
+  - name: runbook links use HTTPS if the masters have certificates
+    interval: 10s
+    input_series:
+      - *master
+      - {series: 'ha_certificate_expiry_timestamp_seconds{job="ha-master", instance="m1:7301"}', values: '9000000x30'}
+    promql_expr_test:
+      - expr: arbiter:runbook:info
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'arbiter:runbook:info{url="https://m1:7301/docs/how-to/troubleshooting.md"}', value: 1}

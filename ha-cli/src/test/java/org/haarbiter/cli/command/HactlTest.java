@@ -1069,6 +1069,12 @@ class HactlTest {
     }
 
     @Test
+    void servesDocumentation() throws IOException, InterruptedException {
+        assertThat(send("GET", "/docs/", "").body()).contains("<a href=\"how-to/troubleshooting.md\">");
+        assertThat(send("POST", "/docs/", "").statusCode()).isEqualTo(405);
+    }
+
+    @Test
     void servesConsoleWithStrictContentSecurityPolicy() throws IOException, InterruptedException {
         assertThat(send("GET", "/", "", "Accept", "text/html").headers().firstValue("Location"))
                 .contains("/console/");

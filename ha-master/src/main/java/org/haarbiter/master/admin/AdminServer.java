@@ -58,6 +58,7 @@ public final class AdminServer implements AutoCloseable {
     private final RateLimiter rateLimiter = new RateLimiter(REQUEST_BURST, REQUESTS_PER_SECOND);
     private final HttpListener listener;
     private final ConsoleFiles console = new ConsoleFiles();
+    private final DocumentationPages documentation = new DocumentationPages();
     private final ConsoleSettings consoleSettings;
     private final LeaderProxy leaderProxy;
     private final AdminHandlers handlers;
@@ -171,6 +172,11 @@ public final class AdminServer implements AutoCloseable {
             }
             return method.equals("GET") || method.equals("HEAD")
                     ? console.serve(path, request)
+                    : methodNotAllowed(method, path, "GET");
+        }
+        if (path.startsWith(DocumentationPages.ROOT)) {
+            return method.equals("GET") || method.equals("HEAD")
+                    ? documentation.serve(path, request)
                     : methodNotAllowed(method, path, "GET");
         }
         for (Route route : RouteTable.ROUTES) {

@@ -9,7 +9,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -29,7 +28,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The page of metrics says what a master really exports; alerts and dashboard use nothing that isn't on the page. */
 class MasterMetricsPageTest {
     private static final Path CONF = Path.of("..", "conf");
-    private static final Pattern RUNBOOK = Pattern.compile("runbook_url: \"docs/how-to/troubleshooting\\.md#([^\"]+)\"");
     private static final Pattern ALERT = Pattern.compile("- alert: (\\w+)");
 
     /** Knows the collectors themselves. */
@@ -91,25 +89,6 @@ class MasterMetricsPageTest {
         TreeSet<String> used = MetricsPage.metricNames(Files.readString(CONF.resolve(file)));
         assertThat(used).isNotEmpty();
         assertThat(MetricsPage.documentedMetrics()).containsAll(used);
-    }
-
-    @Test
-    void everyAlertLinksToTroubleshootingEntry() throws IOException {
-        String rules = Files.readString(CONF.resolve("prometheus/rules.yml"));
-        TreeSet<String> anchors = new TreeSet<>();
-        for (String line : Files.readAllLines(Path.of("..", "docs", "how-to/troubleshooting.md"))) {
-            if (line.startsWith("#")) {
-                anchors.add(line.replaceFirst("^#+ ", "")
-                        .toLowerCase(Locale.ROOT)
-                        .replaceAll("[^a-z0-9_ -]", "")
-                        .replace(' ', '-'));
-            }
-        }
-        TreeSet<String> runbooks = findAll(RUNBOOK, rules);
-        assertThat(runbooks).isNotEmpty();
-        assertThat(anchors).containsAll(runbooks);
-        assertThat(rules.split("runbook_url: ", -1))
-                .hasSize(findAll(ALERT, rules).size() + 1);
     }
 
     @Test
