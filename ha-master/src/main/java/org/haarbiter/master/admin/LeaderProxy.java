@@ -25,6 +25,10 @@ import org.jspecify.annotations.Nullable;
  * Proxies requests to the leader for callers that cannot follow a redirect. The console's content security policy
  * allows connections only to its own master. The leader trusts the proxied caller's identity only if the request
  * carries another master's certificate. Thread-safe.
+ *
+ * <p>{@code JsonHttpClient} cannot do this job. The proxy must verify the other master's identity after the handshake
+ * but before it sends a command, which {@code java.net.http} offers no hook for, and it passes status and body through
+ * without decompressing or parsing them.
  */
 final class LeaderProxy {
     /** The header that requests proxying: the client gets the leader's response instead of a redirect. */

@@ -17,6 +17,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Fetches the status of other arbiter clusters for the console. This master uses its own identity, which needs only the
  * viewer role there. Thread-safe.
+ *
+ * <p>It uses the connection code of {@link LeaderProxy}, not {@code JsonHttpClient}, because it presents this master's
+ * current certificate and passes the compressed body through without parsing it.
  */
 final class RemoteClusterClient {
     /** How long all callers share one response. */

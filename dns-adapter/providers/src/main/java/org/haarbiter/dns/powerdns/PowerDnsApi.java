@@ -26,7 +26,14 @@ import org.haarbiter.common.http.BoundedBody;
 import org.haarbiter.common.tls.TlsContext;
 import org.xbill.DNS.Name;
 
-/** A minimal PowerDNS API client for one zone. Thread-safe; calls block until their deadline at most. */
+/**
+ * A minimal PowerDNS API client for one zone. Thread-safe; calls block until their deadline at most.
+ *
+ * <p>It shares {@link BoundedBody} with {@code JsonHttpClient}, but does not use that client. Most of this class decides
+ * whether a failed update may have been applied, which needs the transport's exception and PowerDNS' error body;
+ * {@code JsonHttpClient} reduces both to a message. Its limits, which protect an agent's small heap, would also reject
+ * a large zone. Options for these differences would add about as much code as they save.
+ */
 final class PowerDnsApi {
 
     private static final ObjectMapper JSON = new ObjectMapper();
