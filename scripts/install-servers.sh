@@ -399,6 +399,7 @@ install_tools() {
   on_path ip >/dev/null || wanted+=(iproute2)
   on_path nft >/dev/null || wanted+=(nftables)
   on_path ps >/dev/null || wanted+=(procps)
+  on_path curl >/dev/null || wanted+=(curl)
   on_path mkfs.ext4 >/dev/null || wanted+=(e2fsprogs)
   [ ${#wanted[@]} -eq 0 ] || apt_install "${wanted[@]}"
 }

@@ -3,7 +3,7 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * The audit log. {@code GET /v1/log?group=NAME&limit=N&epoch=E&since=WALL_MILLIS&after=INDEX}.
+ * The audit log.
  *
  * @param group the requested group; empty for all
  * @param switches the most recent switches, newest first

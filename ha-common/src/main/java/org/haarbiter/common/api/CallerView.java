@@ -6,7 +6,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The caller's identity, and the master's console settings. {@code GET /v1/me}.
+ * The caller's identity, and the master's console settings.
  *
  * @param name the name authenticated by a certificate or token; empty if authentication is not required
  * @param role {@code viewer}, {@code operator} or {@code admin}
@@ -14,7 +14,7 @@ import java.util.TreeMap;
  * @param session true if the caller was authenticated by the console's cookie
  * @param address the console's base URL for links, without a path; empty if not configured
  * @param links URLs of other tools by title, with {@code {group}}, {@code {member}} or {@code {site}} placeholders
- * @param clusters the other clusters whose status is available at {@code /v1/clusters/NAME}
+ * @param clusters the other clusters whose status is available at {@code /v1/clusters/{name}}
  */
 public record CallerView(
         String name,

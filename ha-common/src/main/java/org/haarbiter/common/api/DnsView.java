@@ -3,12 +3,12 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * The DNS zone managed by the masters. {@code GET /v1/dns}.
+ * The DNS zone managed by the masters.
  *
  * @param zone the zone; empty if the masters manage none
  * @param description a human-readable description of the provider and its location; empty if there is no zone
  * @param provider how and where the zone is updated
- * @param templates the templates of a group's write and read names, such as <code>{group}-rw</code>; empty if there is
+ * @param templates the templates of a group's write and read names, such as {@code {group}-rw}; empty if there is
  *     no zone
  * @param groups each group's DNS records, sorted by group name; only the requested group's if one was given
  * @param records the static records added by operators; empty if one group was requested

@@ -7,7 +7,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.Problem;
 
 /**
- * An endpoint group. {@code GET /v1/endpoints/NAME}.
+ * An endpoint group.
  *
  * @param name the group name, which is also its DNS name relative to the zone
  * @param settings the configured settings

@@ -3,7 +3,7 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * All endpoint groups. {@code GET /v1/endpoints}.
+ * All endpoint groups.
  *
  * @param groups sorted by name
  */

@@ -5,7 +5,7 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The full view of a group. {@code GET /v1/groups/NAME}.
+ * The full view of a group.
  *
  * @param name the group
  * @param engine {@code mysql}, {@code mariadb} ...; empty if unknown

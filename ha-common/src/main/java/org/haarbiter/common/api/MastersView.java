@@ -4,7 +4,7 @@ import java.util.List;
 import org.haarbiter.common.model.Problem;
 
 /**
- * The masters. {@code GET /v1/masters}.
+ * The masters.
  *
  * @param cluster the arbiter cluster ID
  * @param respondingMaster the master that responded

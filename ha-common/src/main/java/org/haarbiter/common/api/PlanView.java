@@ -4,7 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A dry run of a switch: what it would do to the group now. {@code GET /v1/groups/NAME/plan}.
+ * A dry run of a switch: what it would do to the group now.
  *
  * @param group the group
  * @param kind {@code switchover}, which drains the primary first, or {@code failover}, which replaces it as if it had

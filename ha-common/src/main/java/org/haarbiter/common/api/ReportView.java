@@ -3,7 +3,7 @@ package org.haarbiter.common.api;
 import java.util.List;
 
 /**
- * The write availability of groups. {@code GET /v1/report?since=WALL_MILLIS&group=NAME&site=NAME}. The report sums the
+ * The write availability of groups. The report sums the
  * outages of the switches in the audit log; see {@link OutageView}.
  *
  * @param cluster the arbiter cluster ID

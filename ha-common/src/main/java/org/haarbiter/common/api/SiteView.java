@@ -4,7 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A site with its pause, its evacuation and the affected groups. {@code GET /v1/sites/NAME}.
+ * A site with its pause, its evacuation and the affected groups.
  *
  * @param name the site
  * @param pause the pause of the groups whose primary is in the site; null if there is none

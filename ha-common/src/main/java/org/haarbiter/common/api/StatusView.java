@@ -5,7 +5,7 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fleet status. {@code GET /v1/status}.
+ * The fleet status.
  *
  * @param cluster the arbiter cluster ID
  * @param respondingMaster the master that responded

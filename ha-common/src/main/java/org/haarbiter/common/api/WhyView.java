@@ -5,7 +5,7 @@ import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Explains what the arbiter is doing for a group and what blocks it. {@code GET /v1/groups/NAME/why}.
+ * Explains what the arbiter is doing for a group and what blocks it.
  *
  * @param group the group
  * @param state the label of a {@link GroupState}

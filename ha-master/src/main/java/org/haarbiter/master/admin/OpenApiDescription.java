@@ -176,11 +176,9 @@ final class OpenApiDescription {
 
     /** For example, {@code PlanViewOutage} or {@code PolicyPatchInput}. */
     private static String schemaName(Class<?> type, boolean input) {
-        if (type.getEnclosingClass() == AdminHandlers.class) {
-            return type.getSimpleName();
-        }
-        String name = type.getName().substring(type.getPackageName().length() + 1);
-        return name.replace("$", "") + (input && !AdminCommand.class.isAssignableFrom(type) ? "Input" : "");
+        Class<?> outer = type.getNestHost();
+        String prefix = outer == type || outer == AdminHandlers.class ? "" : outer.getSimpleName();
+        return prefix + type.getSimpleName() + (input && !AdminCommand.class.isAssignableFrom(type) ? "Input" : "");
     }
 
     private void defineCommands(ObjectNode schema) {

@@ -148,7 +148,7 @@ final class RouteTable {
                     "/v1/masters/{name}",
                     Access.VIEWER,
                     MastersView.class,
-                    "Returns the masters as the named master sees them. Another master answers 404 unless the request"
+                    "Returns the masters as the named master sees them. Any other master returns 404 unless the request"
                             + " has the header `" + LeaderProxy.PROXY_HEADER + ": 1`.",
                     AdminHandlers::master),
             Route.get(

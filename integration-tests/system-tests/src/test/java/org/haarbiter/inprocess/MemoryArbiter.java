@@ -73,6 +73,12 @@ final class MemoryArbiter implements AutoCloseable {
     @Nullable
     TestCa ca;
 
+    /** The admin API's access rules for masters that start later; null makes every caller an admin. */
+    MasterSettings.@Nullable AccessSettings access;
+
+    /** The console settings for masters that start later. */
+    ConsoleSettings console = ConsoleSettings.DEFAULTS;
+
     MemoryArbiter(Path directory, Timing timing, int masterCount) throws IOException {
         this.directory = directory;
         this.timing = timing;
@@ -124,9 +130,9 @@ final class MemoryArbiter implements AutoCloseable {
                         1_000,
                         new Rfc2136Settings("test.", zone, List.of(zone), "key", "hmac-sha256", "c2VjcmV0", 1)),
                 new MasterSettings.Security(
-                        null, tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name), null),
+                        null, tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name), access),
                 hooks,
-                ConsoleSettings.DEFAULTS);
+                console);
         CollectorRegistry registry = new CollectorRegistry();
         registries.put(name, registry);
         MasterNode node = new MasterNode(settings, dns, registry, SystemdNotifier.none(), (message, cause) -> {
