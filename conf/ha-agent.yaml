@@ -17,6 +17,10 @@ metrics: "127.0.0.1:9101"           # Prometheus; leave out for none
 
 timing: {profile: normal}           # the same as the masters'
 
+# log:                              # docs/how-to/logging.md
+#   level: info                     # error | warning | info | debug
+#   format: text                    # text | json (one object per line)
+
 engine: mysql                       # mysql (8.4 or newer) | mariadb (10.11 or newer)
 server:
   socket: /run/mysqld/mysqld.sock   # may belong to systemd (mariadb.socket) or to a proxy

@@ -50,11 +50,15 @@ durability: lossless                # lossless | bounded | available; for newly 
 #   clusters:                       # other arbiter clusters, whose groups the Fleet view also shows (docs/how-to/multi-cluster.md)
 #     NAME: {masters: ["10.0.1.12:7301", "10.0.2.12:7301", "10.0.3.12:7301"]}
 
+# log:                              # docs/how-to/logging.md
+#   level: info                     # error | warning | info | debug
+#   format: text                    # text | json (one object per line)
+
 timing:
   profile: normal                   # fast (one LAN, spare CPU) | normal | wan (between regions); the same on agents and masters
 
 dns:                                # omit this section if the arbiter manages no DNS records; docs/how-to/dns.md
-  # provider: rfc2136               # rfc2136 (BIND, Knot, PowerDNS) | powerdns-api | zone-file
+  # provider: rfc2136               # rfc2136 (BIND, Knot, PowerDNS) | powerdns-api | zone-file | embedded
   zone: db.example
   update-server: "10.0.9.53:53"     # the single server that receives updates; addresses only, no host names
   authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all return the new records

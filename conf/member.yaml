@@ -8,6 +8,9 @@ credentials-file: member-credentials.yaml   # 'user:' and 'password:' of an acco
                                     # Without it, the password is sent to an unverified server
 # retry-timeout-millis: 2000        # how long a request waits for a failover before the client is told to retry
 # connections: 24                   # maximum per group. The total of all service instances must fit into the servers' max_connections
+# log:                              # docs/how-to/logging.md
+#   level: info                     # error | warning | info | debug
+#   format: text                    # text | json (one object per line)
 
 groups:                             # each of the 4096 buckets of keys belongs to one; 'buckets' and 'schemas' can't be changed later
   members-00: {writes: members-00-rw.db.example, port: 3306, buckets: 0-2047, schemas: 8}

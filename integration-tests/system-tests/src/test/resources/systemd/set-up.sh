@@ -55,8 +55,8 @@ printf 'user: repl\npassword: replication-secret\n' >/etc/ha-arbiter/replication
 chown mysql /etc/ha-arbiter/*-credentials.yaml
 chmod 600 /etc/ha-arbiter/*-credentials.yaml
 
-ha-master --config /etc/ha-arbiter/ha-master.yaml --check
-ha-agent --config /etc/ha-arbiter/agent-db1.yaml --check
+ha-master check --config /etc/ha-arbiter/ha-master.yaml
+ha-agent check --settings-only --config /etc/ha-arbiter/agent-db1.yaml
 systemctl start ha-master
 systemctl enable --now ha-agent@db1
 export HA_MASTERS=127.0.0.1:7301

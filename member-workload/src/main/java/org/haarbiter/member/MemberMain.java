@@ -67,6 +67,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         scope = ScopeType.INHERIT,
         versionProvider = MemberMain.Version.class,
+        subcommands = CommandLine.HelpCommand.class,
         sortOptions = false,
         description =
                 "Binds accounts to members in MySQL groups managed by HA Arbiter, and verifies the results that clients received.",
@@ -158,8 +159,13 @@ public final class MemberMain implements Runnable {
     /** Runs a command in this process, and returns its exit code. */
     public static int execute(String... arguments) {
         return new CommandLine(new MemberMain())
+                .setParameterExceptionHandler((failure, args) -> {
+                    System.err.println("member: " + failure.getMessage() + ". Run '"
+                            + failure.getCommandLine().getCommandSpec().qualifiedName() + " --help' for usage.");
+                    return EXIT_USAGE;
+                })
                 .setExecutionExceptionHandler((failure, commandLine, parsed) -> {
-                    System.err.println("member: " + failure.getMessage()
+                    Logging.printFatal("member: " + failure.getMessage()
                             + (failure instanceof NoSuchFileException ? " (there is no such file)" : ""));
                     if (failure instanceof SettingsException || failure instanceof NoSuchFileException) {
                         return EXIT_USAGE;
@@ -178,11 +184,12 @@ public final class MemberMain implements Runnable {
     public void run() {
         throw new ParameterException(
                 Objects.requireNonNull(spec).commandLine(),
-                "missing command (must be serve, consume, schema, load, verify, audit or repair)");
+                "missing command (must be serve, consume, check, schema, load, verify, audit, repair, help or version)");
     }
 
     private MemberSettings settings() {
         MemberSettings settings = MemberSettings.read(config);
+        Logging.apply(settings.log());
         return streamMode == StreamMode.local ? settings.withoutStream() : settings;
     }
 
@@ -218,6 +225,19 @@ public final class MemberMain implements Runnable {
 
     private void print(Object response, String text) throws IOException {
         System.out.println(output == Output.json ? new ObjectMapper().writeValueAsString(response) : text);
+    }
+
+    @Command(description = "Validates the settings, without connecting to any server.")
+    int check() {
+        MemberSettings unused = MemberSettings.read(config);
+        System.out.println(config + ": no errors");
+        return 0;
+    }
+
+    @Command(description = "Prints the version.")
+    int version() {
+        Objects.requireNonNull(spec).commandLine().printVersionHelp(System.out);
+        return 0;
     }
 
     @Command(description = "Serves requests until it is stopped (see docs/explanation/member-service.md for the API).")

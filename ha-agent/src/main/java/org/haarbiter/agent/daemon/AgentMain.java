@@ -10,8 +10,12 @@ import java.util.concurrent.CompletableFuture;
 import org.haarbiter.agent.process.SighupHandler;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.os.DaemonCommandLine;
+import org.haarbiter.common.os.DaemonCommandLine.Exit;
+import org.haarbiter.common.os.DaemonCommandLine.Invocation;
+import org.haarbiter.common.os.DaemonCommandLine.Run;
+import org.haarbiter.common.os.DaemonCommandLine.Syntax;
 import org.haarbiter.common.settings.SettingsException;
-import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -22,74 +26,67 @@ import org.slf4j.LoggerFactory;
  */
 public final class AgentMain {
     private static final String USAGE = """
-            usage: ha-agent [check | fence-after-stop] --config FILE|DIRECTORY [--check]
+            Usage: ha-agent [COMMAND] --config FILE|DIRECTORY
+            Monitors, fences and promotes the database servers on this host. Without a command, runs the agent.
 
-              check              check that this host is ready: server settings, account privileges (with the statement that
-                                 grants any missing ones), disk, ports, masters and certificates. Lists all problems, most severe
-                                 first. Exit code 8 for warnings, 9 for critical problems
-              fence-after-stop   for ExecStopPost in a systemd unit: fence the server, unless SERVICE_RESULT shows that the agent
-                                 stopped gracefully or the server is a running replica
-              --config FILE      the settings file; see docs/reference/configuration.md for all keys. SIGHUP reloads it
-              --config DIRECTORY manage one server for each *.yaml file in it. NAME.d is used if NAME.yaml does not exist
-              --check            validate the settings, report any errors, and exit
+            Commands:
+              check              Check that this host is ready: the settings, the server's configuration, account
+                                 privileges, disk, ports, masters and certificates. Changes nothing.
+              fence-after-stop   Fence the server, unless SERVICE_RESULT shows that the agent stopped gracefully or the
+                                 server is a running replica. For ExecStopPost in a systemd unit.
+              help               Show this help.
+              version            Print the version.
+
+            Options:
+              --config FILE      The settings; docs/reference/configuration.md lists all keys. SIGHUP reloads them.
+              --config DIRECTORY Manage one server for each *.yaml file. NAME.d is used if NAME.yaml does not exist.
+              --settings-only    With check: only validate the settings, without connecting to the server or the masters.
+              -h, --help         Show this help.
+              -V, --version      Print the version.
+
+            Exit codes:
+              0   success
+              1   the agent cannot start, or cannot fence the server
+              2   invalid command line or settings
+              8   check found warnings
+              9   check found critical problems
             """;
 
     private AgentMain() {}
 
     /** Runs the agent; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
-        Path file = null;
-        boolean configCheck = false;
-        boolean stopHook = false;
-        boolean preflight = false;
-        for (int i = 0; i < arguments.length; i++) {
-            if (arguments[i].equals("--config") && i + 1 < arguments.length) {
-                file = Path.of(arguments[++i]);
-            } else if (arguments[i].equals("--check")) {
-                configCheck = true;
-            } else if (i == 0 && arguments[i].equals(StopHook.COMMAND)) {
-                stopHook = true;
-            } else if (i == 0 && arguments[i].equals(PreflightCheck.COMMAND)) {
-                preflight = true;
-            } else if (arguments[i].equals("--help") || arguments[i].equals("-h")) {
-                System.out.print(USAGE);
-                return;
-            } else {
-                System.err.print(
-                        "ha-agent: '" + arguments[i] + "' is not an option, or its value is missing\n" + USAGE);
-                System.exit(2);
-            }
+        Invocation invocation = new DaemonCommandLine(
+                        "ha-agent",
+                        USAGE,
+                        new Syntax(PreflightCheck.COMMAND, "--settings-only", null),
+                        new Syntax(StopHook.COMMAND, null, null))
+                .parse(arguments);
+        if (invocation instanceof Exit exit) {
+            exit.print();
+            System.exit(exit.code());
+        } else if (invocation instanceof Run run) {
+            // A blocked standard error must not block a fence.
+            Logging.configureAsync();
+            System.exit(execute(run));
         }
-        if (file == null) {
-            System.err.print("ha-agent: --config is missing\n" + USAGE);
-            System.exit(2);
-            return;
-        }
-        // A blocked standard error must not block a fence.
-        Logging.configureAsync();
+    }
+
+    /** Returns the exit code; does not return once the agent has started. */
+    private static int execute(Run run) throws InterruptedException {
         try {
-            if (stopHook && stoppedGracefully()) {
-                return;
-            }
-            List<SettingsFiles> sources = SettingsFiles.of(file);
-            SettingsFiles files = sources.get(0);
-            if (configCheck || preflight) {
-                System.exit(check(files, preflight));
-            }
-            if (stopHook) {
-                System.exit(fence(sources));
-            }
-            if (sources.size() > 1) {
-                LoggerFactory.getLogger(AgentMain.class)
-                        .warn("{} is ignored because {} exists", SettingsFiles.fallbackDirectory(file), file);
-            }
-            run(files, file);
+            List<SettingsFiles> sources = SettingsFiles.of(run.config());
+            return switch (run.command()) {
+                case PreflightCheck.COMMAND -> check(sources.get(0), !run.flag());
+                case StopHook.COMMAND -> fenceAfterStop(sources);
+                default -> serve(sources.get(0), run.config());
+            };
         } catch (SettingsException e) {
-            System.err.println(e.getMessage());
-            System.exit(2);
+            Logging.printFatal(String.valueOf(e.getMessage()));
+            return DaemonCommandLine.EXIT_USAGE;
         } catch (IOException e) {
-            System.err.println("ha-agent cannot start: " + e.getMessage());
-            System.exit(1);
+            Logging.printFatal("ha-agent cannot start: " + e.getMessage());
+            return 1;
         }
     }
 
@@ -123,28 +120,21 @@ public final class AgentMain {
             PreflightCheck.report(problems).forEach(System.out::println);
             System.out.println("Run 'hactl explain CODE' for details.");
         }
-        return invalid ? 2 : PreflightCheck.exitCode(problems);
+        return invalid ? DaemonCommandLine.EXIT_USAGE : PreflightCheck.exitCode(problems);
     }
 
-    private static boolean stoppedGracefully() {
-        Logger log = LoggerFactory.getLogger(StopHook.class);
-        Boolean clean = StopHook.wasCleanStop(System.getenv());
-        if (clean == null) {
+    /** After an abnormal exit, fences all servers in parallel and returns the highest exit code. */
+    private static int fenceAfterStop(List<SettingsFiles> sources) {
+        Boolean graceful = StopHook.wasCleanStop(System.getenv());
+        if (graceful == null) {
             System.err.println("ha-agent " + StopHook.COMMAND
                     + ": SERVICE_RESULT is not set, so nothing was done. systemd sets it for"
                     + " ExecStopPost; set SERVICE_RESULT=signal to fence manually.");
-            System.exit(2);
+            return DaemonCommandLine.EXIT_USAGE;
         }
-        boolean graceful = Boolean.TRUE.equals(clean);
-        log.info(
-                "the agent has exited ({}): {}",
-                StopHook.describeExit(System.getenv()),
-                graceful ? "graceful stop; leaving the server unchanged" : "abnormal exit; checking the server");
-        return graceful;
-    }
-
-    /** Fences all servers in parallel and returns the highest exit code. */
-    private static int fence(List<SettingsFiles> sources) {
+        if (graceful) {
+            return 0;
+        }
         List<CompletableFuture<Integer>> exitCodes = new ArrayList<>();
         for (SettingsFiles files : sources) {
             for (Path file : files.list()) {
@@ -161,6 +151,9 @@ public final class AgentMain {
         }
         try {
             AgentSettings settings = AgentSettings.read(file);
+            Logging.apply(settings.log());
+            LoggerFactory.getLogger(StopHook.class)
+                    .info("the agent exited abnormally ({}); checking the server", StopHook.describeExit(System.getenv()));
             if (StopHook.isManagedByAnotherAgent(settings)) {
                 LoggerFactory.getLogger(StopHook.class).info("leaving the server unchanged: another agent manages it");
                 return 0;
@@ -173,26 +166,26 @@ public final class AgentMain {
                     ? 0
                     : 1;
         } catch (SettingsException e) {
-            System.err.println(e.getMessage());
-            return 2;
+            Logging.printFatal(String.valueOf(e.getMessage()));
+            return DaemonCommandLine.EXIT_USAGE;
         } catch (RuntimeException e) {
             LoggerFactory.getLogger(StopHook.class).error("internal error in the stop hook", e);
             return 1;
         }
     }
 
-    private static void run(SettingsFiles files, Path configPath) throws IOException, InterruptedException {
+    private static int serve(SettingsFiles files, Path configPath) throws IOException, InterruptedException {
         AgentProcess process = new AgentProcess(
                 files, SystemdUnit.of(System.getenv(), ProcessHandle.current().pid(), configPath));
         SighupHandler.install(process::reload);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(process), "stop"));
         process.run();
+        return 0;
     }
 
     private static void stop(AgentProcess process) {
         if (!process.stop()) {
-            // The log may be closed already.
-            System.err.println("ha-agent: cannot leave the server in a safe state (a stop hook fences it)");
+            Logging.printFatal("ha-agent: cannot leave the server in a safe state (a stop hook fences it)");
             Logging.flush();
             Runtime.getRuntime().halt(1);
         }

@@ -14,6 +14,8 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.haarbiter.common.logging.LogSettings;
+import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.settings.SettingsException;
 import org.slf4j.Logger;
@@ -82,6 +84,9 @@ final class AgentProcess {
             throw new SettingsException(List.copyOf(rejected.values()), null);
         }
         logRejected();
+        if (SettingsFiles.of(files.path()).size() > 1) {
+            LOG.warn("{} is ignored because {} exists", SettingsFiles.fallbackDirectory(files.path()), files.path());
+        }
         awaitStarts();
         unit.notifier().notifyReady();
         Niceness.deprioritizeCompilerThreads();
@@ -174,6 +179,30 @@ final class AgentProcess {
                 rejected.put(file, String.valueOf(e.getMessage()));
             }
         }
+        applyLogSettings(desiredSettings());
+    }
+
+    /** The settings of the agents that are not being stopped, by file. */
+    private Map<Path, AgentSettings> desiredSettings() {
+        Map<Path, AgentSettings> settings = new HashMap<>();
+        supervisors.forEach((file, supervisor) -> {
+            AgentSupervisor.Version version = supervisor.desired();
+            if (version != null) {
+                settings.put(file, version.settings);
+            }
+        });
+        return settings;
+    }
+
+    /** All agents of a process share one log. Without any agent, the current settings stay. */
+    private static void applyLogSettings(Map<Path, AgentSettings> agents) {
+        LogSettings merged = null;
+        for (AgentSettings agent : agents.values()) {
+            merged = merged == null ? agent.log() : merged.merge(agent.log());
+        }
+        if (merged != null) {
+            Logging.apply(merged);
+        }
     }
 
     private static boolean isValid(Path file) {
@@ -197,14 +226,12 @@ final class AgentProcess {
             throw new SettingsException(List.of(file + ": its previous agent is still stopping (reload again)"), null);
         }
         AgentSettings settings = AgentSettings.read(file);
-        Map<Path, AgentSettings> others = new HashMap<>();
-        supervisors.forEach((otherFile, other) -> {
-            AgentSupervisor.Version version = other.desired();
-            if (version != null && !otherFile.equals(file)) {
-                others.put(otherFile, version.settings);
-            }
-        });
-        SettingsFiles.checkConflicts(file, settings, others);
+        Map<Path, AgentSettings> agents = desiredSettings();
+        agents.remove(file);
+        SettingsFiles.checkConflicts(file, settings, agents);
+        agents.put(file, settings);
+        // Before the agent starts, so that its first messages have the right level and format.
+        applyLogSettings(agents);
         AgentSupervisor.Version version = new AgentSupervisor.Version(settings, fingerprint);
         if (existing == null) {
             supervisors.put(

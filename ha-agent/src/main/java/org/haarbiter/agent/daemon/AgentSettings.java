@@ -5,6 +5,7 @@ import java.util.List;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.EngineContext;
 import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
@@ -26,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  *     0 for never
  * @param server the server's engine and connection settings
  * @param tls the TLS settings for connections to the masters; null for plaintext, only on loopback or a private network
+ * @param log the log level and format
  */
 public record AgentSettings(
         MemberIdentity identity,
@@ -36,7 +38,8 @@ public record AgentSettings(
         Timing timing,
         int clientEvictionMillis,
         EngineSettings server,
-        @Nullable TlsSettings tls) {
+        @Nullable TlsSettings tls,
+        LogSettings log) {
 
     /** A JVM caches DNS lookups for 30 s by default. The rest covers the DNS update, secondary servers and the TTL. */
     private static final int DEFAULT_CLIENT_EVICTION_MILLIS = 40_000;
@@ -77,6 +80,7 @@ public record AgentSettings(
         HostPort metrics = root.has("metrics") ? root.hostPort("metrics") : null;
         HostPort health = root.has("health") ? root.hostPort("health") : null;
         int clientEvictionMillis = root.intAt("client-eviction-millis", DEFAULT_CLIENT_EVICTION_MILLIS, 0, 3_600_000);
+        LogSettings log = LogSettings.read(root.section("log"));
         EngineSettings server = kind.read(
                 root.section("server"),
                 new EngineContext(address, configured, stateDirectory, tlsSettings, tls.isPresent()));
@@ -85,6 +89,6 @@ public record AgentSettings(
                 ? configured.withFenceBudgetMillis(server.minFenceBudgetMillis())
                 : configured;
         return new AgentSettings(
-                identity, masters, stateDirectory, metrics, health, timing, clientEvictionMillis, server, tlsSettings);
+                identity, masters, stateDirectory, metrics, health, timing, clientEvictionMillis, server, tlsSettings, log);
     }
 }

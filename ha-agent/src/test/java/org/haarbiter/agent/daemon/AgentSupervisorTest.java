@@ -18,6 +18,7 @@ import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
@@ -47,7 +48,8 @@ class AgentSupervisorTest {
                 Timing.Profile.NORMAL.timing(),
                 0,
                 () -> new MemoryEngine(fleet, server),
-                null);
+                null,
+                LogSettings.DEFAULTS);
     }
 
     @Test

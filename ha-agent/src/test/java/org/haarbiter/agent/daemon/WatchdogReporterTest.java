@@ -27,7 +27,7 @@ class WatchdogReporterTest {
                 .isEqualTo("its unit has no ExecStopPost=... fence-after-stop --config /etc/ha-arbiter/agent-a.yaml");
         assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK.replace("agent-a", "agent-b"), 12, SETTINGS))
                 .contains("has no ExecStopPost");
-        assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK.replace("fence-after-stop", "--check"), 12, SETTINGS))
+        assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK.replace("fence-after-stop", "check"), 12, SETTINGS))
                 .contains("has no ExecStopPost");
     }
 

@@ -15,10 +15,13 @@ final class AsyncHandler extends Handler {
 
     private static final long FLUSH_TIMEOUT_NANOS = 500_000_000;
 
+    /** A record with the label of the thread that logged it. */
+    private record LabelledRecord(LogRecord event, String label) {}
+
     private final Handler target;
 
     // Guarded by this. A record stays in the queue until it is written.
-    private final ArrayDeque<LogRecord> queue = new ArrayDeque<>();
+    private final ArrayDeque<LabelledRecord> queue = new ArrayDeque<>();
     private long dropped;
 
     /** Starts the daemon thread, which runs until the process exits. */
@@ -35,16 +38,16 @@ final class AsyncHandler extends Handler {
             dropped++;
             return;
         }
-        // The label belongs to the calling thread.
-        event.setMessage(Logging.label() + event.getMessage());
-        queue.add(event);
+        queue.add(new LabelledRecord(event, Logging.label()));
         notifyAll();
     }
 
     private void run() {
         try {
             while (true) {
-                target.publish(awaitNext());
+                LabelledRecord next = awaitNext();
+                Logging.labelThread(next.label());
+                target.publish(next.event());
                 onWritten();
             }
         } catch (InterruptedException e) {
@@ -52,7 +55,7 @@ final class AsyncHandler extends Handler {
         }
     }
 
-    private synchronized LogRecord awaitNext() throws InterruptedException {
+    private synchronized LabelledRecord awaitNext() throws InterruptedException {
         while (queue.isEmpty()) {
             wait();
         }
@@ -65,7 +68,7 @@ final class AsyncHandler extends Handler {
             LogRecord notice =
                     new LogRecord(Level.WARNING, "dropped " + dropped + " log messages because the output was blocked");
             notice.setLoggerName(AsyncHandler.class.getName());
-            queue.add(notice);
+            queue.add(new LabelledRecord(notice, ""));
             dropped = 0;
         }
         notifyAll();

@@ -12,6 +12,7 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.settings.SettingsKeyScanner;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
@@ -29,9 +30,11 @@ public final class SettingsPage {
     private static final Map<String, String> UNITS =
             new TreeMap<>(Map.of("-millis", " ms", "-seconds", " s", "-percent", " %", "-per-mille", " ‰"));
 
-    /** What masters and agents read in the same way, and the page says once. */
-    public static final Function<SettingsSection, ?> COMMON = root ->
-            List.of(Timing.read(root.section("timing")), TlsSettings.readForArbiter(root.section("tls"), null) == null);
+    /** The settings that masters and agents share, which the page lists once. */
+    public static final Function<SettingsSection, ?> COMMON = root -> List.of(
+            Timing.read(root.section("timing")),
+            LogSettings.read(root.section("log")),
+            TlsSettings.readForArbiter(root.section("tls"), null) == null);
 
     private SettingsPage() {}
 

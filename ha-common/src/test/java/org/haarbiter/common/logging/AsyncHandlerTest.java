@@ -21,7 +21,7 @@ class AsyncHandlerTest {
             @Override
             public synchronized void publish(LogRecord event) {
                 output.acquireUninterruptibly();
-                written.add(Logging.label() + event.getMessage());
+                written.add(Logging.label() + "|" + event.getMessage());
             }
         });
         Logging.labelThread("db1");
@@ -33,8 +33,8 @@ class AsyncHandlerTest {
 
         output.release(Integer.MAX_VALUE);
         for (int i = 0; i < AsyncHandler.CAPACITY; i++) {
-            assertThat(written.take()).isEqualTo("[db1] line " + i);
+            assertThat(written.take()).isEqualTo("db1|line " + i);
         }
-        assertThat(written.take()).startsWith("dropped 3 log messages");
+        assertThat(written.take()).startsWith("|dropped 3 log messages");
     }
 }

@@ -43,9 +43,9 @@ final class DisasterRecovery {
     /**
      * Starts a new generation from a backup file. Its voters are all masters of the settings.
      *
-     * @param checkOnly true to only verify the file, which also works while the master runs
+     * @param dryRun true to only verify the file, which also works while the master runs
      */
-    void restore(Path file, boolean checkOnly) throws RaftStartException, IOException {
+    void restore(Path file, boolean dryRun) throws RaftStartException, IOException {
         Backup backup = BackupCodec.read(file);
         if (!backup.cluster().equals(settings.clusterId())) {
             throw new IOException("The backup " + file + " is of cluster " + backup.cluster() + ", but cluster-id is "
@@ -61,7 +61,7 @@ final class DisasterRecovery {
                     e);
         }
         out.println("The backup " + file + " is intact: " + backup.summary() + ".");
-        if (checkOnly) {
+        if (dryRun) {
             return;
         }
         try (OfflineLog log = open()) {
@@ -83,15 +83,15 @@ final class DisasterRecovery {
     /**
      * Starts a new generation from this master's own log, with this master as the only voter.
      *
-     * @param checkOnly true to only read the log and print its end
+     * @param dryRun true to only read the log and print its end
      */
-    void recover(boolean checkOnly) throws RaftStartException, IOException {
+    void recover(boolean dryRun) throws RaftStartException, IOException {
         try (OfflineLog log = open()) {
             Replay replay = new Replay();
             OfflineLog.LastEntry end = log.read(replay);
             String position = "term " + end.term() + ", index " + end.index();
             out.println("The log of " + settings.name() + " is intact and ends at " + position + ".");
-            if (checkOnly) {
+            if (dryRun) {
                 return;
             }
             requireOthersStopped(log);

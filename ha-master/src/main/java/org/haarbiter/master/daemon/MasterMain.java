@@ -4,10 +4,14 @@ import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.os.DaemonCommandLine;
+import org.haarbiter.common.os.DaemonCommandLine.Exit;
+import org.haarbiter.common.os.DaemonCommandLine.Invocation;
+import org.haarbiter.common.os.DaemonCommandLine.Run;
+import org.haarbiter.common.os.DaemonCommandLine.Syntax;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.tls.TlsContext;
@@ -24,92 +28,94 @@ import org.slf4j.LoggerFactory;
  */
 public final class MasterMain {
     private static final String USAGE = """
-            usage: ha-master --config FILE [--check]
-                   ha-master restore --config FILE [--check] BACKUP
-                   ha-master recover --config FILE [--check]
-                   ha-master reset --config FILE
+            Usage: ha-master [COMMAND] --config FILE
+            A member of the Raft quorum that decides on failovers. Without a command, runs the master.
 
-              --config FILE   the settings file; see docs/reference/configuration.md
-              --check         validate the settings and the data directory's format version, then exit
+            Commands:
+              check            Validate the settings, the TLS files and the data directory's format version. Changes nothing.
+              help             Show this help.
+              version          Print the version.
 
-            For a stopped master, following the runbooks in docs/how-to/manage-masters.md. The previous log is moved aside, never deleted.
-              restore         start a new generation of the arbiter cluster from a backup; --check only verifies the backup
-              recover         start a new generation from this master's log, as the only voter; --check only prints the log's end
-              reset           empty this master's log, so that it can join the others
+            Commands for a stopped master (docs/how-to/manage-masters.md). The previous log is moved aside, never deleted.
+              restore BACKUP   Start a new generation of the arbiter cluster from a backup.
+              recover          Start a new generation from this master's log, as the only voter.
+              reset            Empty this master's log, so that it can join the others.
+
+            Options:
+              --config FILE    The settings; docs/reference/configuration.md lists all keys.
+              --dry-run        With restore: only verify the backup. With recover: only print the log's last term and index.
+              -h, --help       Show this help.
+              -V, --version    Print the version.
+
+            Exit codes:
+              0   success
+              1   the master cannot start, or the command failed
+              2   invalid command line or settings
             """;
 
-    private static final List<String> OFFLINE_COMMANDS = List.of("restore", "recover", "reset");
+    private static final String CHECK = "check";
+    private static final String DRY_RUN = "--dry-run";
 
     private MasterMain() {}
 
     /** Runs the master; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
-        Path file = null;
-        boolean checkOnly = false;
-        String command = arguments.length > 0 && OFFLINE_COMMANDS.contains(arguments[0]) ? arguments[0] : "";
-        Path backup = null;
-        for (int i = command.isEmpty() ? 0 : 1; i < arguments.length; i++) {
-            if (arguments[i].equals("--config") && i + 1 < arguments.length) {
-                file = Path.of(arguments[++i]);
-            } else if (arguments[i].equals("--check") && !command.equals("reset")) {
-                checkOnly = true;
-            } else if (command.equals("restore") && backup == null && !arguments[i].startsWith("-")) {
-                backup = Path.of(arguments[i]);
-            } else if (arguments[i].equals("--help") || arguments[i].equals("-h")) {
-                System.out.print(USAGE);
-                return;
-            } else {
-                System.err.print(
-                        "ha-master: '" + arguments[i] + "' is not an option, or its value is missing\n" + USAGE);
-                System.exit(2);
-            }
+        Invocation invocation = new DaemonCommandLine(
+                        "ha-master",
+                        USAGE,
+                        new Syntax(CHECK, null, null),
+                        new Syntax("restore", DRY_RUN, "BACKUP"),
+                        new Syntax("recover", DRY_RUN, null),
+                        new Syntax("reset", null, null))
+                .parse(arguments);
+        if (invocation instanceof Exit exit) {
+            exit.print();
+            System.exit(exit.code());
+        } else if (invocation instanceof Run run) {
+            Logging.configure();
+            System.exit(execute(run));
         }
-        if (file == null) {
-            System.err.print("ha-master: --config is missing\n" + USAGE);
-            System.exit(2);
-            return;
-        }
-        if (command.equals("restore") && backup == null) {
-            System.err.print("ha-master: BACKUP is missing\n" + USAGE);
-            System.exit(2);
-        }
-        Logging.configure();
+    }
+
+    private static int execute(Run run) throws InterruptedException {
+        boolean check = run.command().equals(CHECK);
         MasterSettings settings;
         try {
-            settings = MasterSettings.read(file);
-            if (checkOnly && settings.security().tls() != null) {
+            settings = MasterSettings.read(run.config());
+            if ((check || run.flag()) && settings.security().tls() != null) {
                 TlsContext.load(settings.security().tls());
             }
         } catch (SettingsException e) {
-            System.err.println(e.getMessage());
-            System.exit(2);
-            return;
+            Logging.printFatal(String.valueOf(e.getMessage()));
+            return DaemonCommandLine.EXIT_USAGE;
         }
-        if (!command.isEmpty()) {
-            System.exit(runOffline(settings, command, backup, checkOnly));
+        if (run.command().isEmpty()) {
+            Logging.apply(settings.log());
+        } else if (!check) {
+            return runOffline(settings, run.command(), run.operand(), run.flag());
         }
         try {
             // Before the audit file and the DNS provider are opened: a master of the wrong release must change nothing.
             JraftNode.checkFormatVersion(settings.storage().dataDirectory());
         } catch (RaftStartException e) {
-            System.err.println("ha-master cannot start: " + e.getMessage());
-            System.exit(1);
+            Logging.printFatal("ha-master cannot start: " + e.getMessage());
+            return 1;
         }
-        if (checkOnly) {
-            System.out.println(file + ": no errors");
-            return;
+        if (check) {
+            System.out.println(run.config() + ": no errors");
+            return 0;
         }
-        System.exit(run(settings));
+        return run(settings);
     }
 
-    private static int runOffline(MasterSettings settings, String command, @Nullable Path backup, boolean checkOnly) {
+    private static int runOffline(MasterSettings settings, String command, @Nullable Path backup, boolean dryRun) {
         String operator = System.getenv().getOrDefault("SUDO_USER", System.getProperty("user.name"));
         DisasterRecovery recovery = new DisasterRecovery(settings, operator, System.out);
         try {
             if (backup != null) {
-                recovery.restore(backup, checkOnly);
+                recovery.restore(backup, dryRun);
             } else if (command.equals("recover")) {
-                recovery.recover(checkOnly);
+                recovery.recover(dryRun);
             } else {
                 recovery.reset();
             }
@@ -139,7 +145,7 @@ public final class MasterMain {
                         exitCode.complete(1);
                     });
         } catch (SettingsException | IOException e) {
-            System.err.println("ha-master cannot start: " + e.getMessage());
+            Logging.printFatal("ha-master cannot start: " + e.getMessage());
             return 1;
         }
         Thread shutdownHook = new Thread(
@@ -161,7 +167,7 @@ public final class MasterMain {
             systemd.notifyReady();
             return exitCode.get();
         } catch (RaftStartException | IOException e) {
-            System.err.println("ha-master cannot start: " + e.getMessage());
+            Logging.printFatal("ha-master cannot start: " + e.getMessage());
             // A partly started node cannot be closed gracefully, and it has had no effect yet.
             Runtime.getRuntime().halt(1);
             return 1;

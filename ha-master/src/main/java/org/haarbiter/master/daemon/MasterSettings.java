@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.common.api.DnsView;
+import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.settings.Credentials;
@@ -60,6 +61,7 @@ import org.jspecify.annotations.Nullable;
  * @param security the authentication and authorization settings
  * @param hooks the executables that are run before and after switches; null for none
  * @param console the console's address and links
+ * @param log the log level and format
  */
 public record MasterSettings(
         String clusterId,
@@ -72,7 +74,8 @@ public record MasterSettings(
         @Nullable Dns dns,
         Security security,
         @Nullable HookSettings hooks,
-        ConsoleSettings console) {
+        ConsoleSettings console,
+        LogSettings log) {
 
     /** The default lag limit, in ms: a replica that lags more serves no reads. */
     static final int DEFAULT_READ_MAX_LAG_MILLIS = 10_000;
@@ -321,7 +324,8 @@ public record MasterSettings(
                         TlsSettings.readForArbiter(tls, root.name("cluster-id")),
                         access(access, tls.isPresent(), masters.get(name))),
                 hooks(root.section("hooks")),
-                ConsoleSettings.read(root.section("console")));
+                ConsoleSettings.read(root.section("console")),
+                LogSettings.read(root.section("log")));
     }
 
     private static Backups backups(SettingsSection section, Path dataDirectory) {

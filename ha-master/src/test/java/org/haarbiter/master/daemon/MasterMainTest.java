@@ -38,7 +38,7 @@ class MasterMainTest {
                 "--config",
                 settings.toString()));
         if (check) {
-            command.add("--check");
+            command.add("check");
         }
         Path output = directory.resolve("output");
         Process master = new ProcessBuilder(command)

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;
@@ -30,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param limits the rate limits
  * @param callers the callers, by the name that they send
  * @param thresholds the thresholds above which an audit reports an anomaly
+ * @param log the log level and format
  */
 public record MemberSettings(
         HostPort listen,
@@ -40,7 +42,8 @@ public record MemberSettings(
         DerivedTargets stores,
         Limits limits,
         Map<String, Caller> callers,
-        AnomalyThresholds thresholds) {
+        AnomalyThresholds thresholds,
+        LogSettings log) {
     /**
      * How the service connects to the groups.
      *
@@ -97,7 +100,8 @@ public record MemberSettings(
                 new DerivedTargets(stores.centre(), stores.caches(), stores.search(), null),
                 limits,
                 callers,
-                thresholds);
+                thresholds,
+                log);
     }
 
     /**
@@ -290,7 +294,8 @@ public record MemberSettings(
                         limits.intAt("per-subject", 50, 1, MAX_RATE)),
                 Collections.unmodifiableMap(callers),
                 new AnomalyThresholds(
-                        audit.intAt("max-accounts", 10, 1, 1_000), audit.intAt("max-former-members", 2, 1, 1_000)));
+                        audit.intAt("max-accounts", 10, 1, 1_000), audit.intAt("max-former-members", 2, 1, 1_000)),
+                LogSettings.read(root.section("log")));
     }
 
     /** Reads a series of groups whose names differ only by a number. They share the buckets evenly. */

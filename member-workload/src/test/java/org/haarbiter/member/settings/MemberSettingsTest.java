@@ -8,7 +8,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import org.haarbiter.common.logging.LogFormat;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.core.Shard;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -37,6 +39,17 @@ class MemberSettingsTest {
                 .hasSize(16)
                 .contains(new Shard("members-00", "member_0"), new Shard("members-01", "member_7"));
         assertThat(settings.groups()).hasSize(2);
+    }
+
+    @Test
+    void checkCommandValidatesSettingsWithoutServers() throws Exception {
+        String sample = Files.readString(Path.of("..", "conf", "member.yaml"));
+        assertThat(read(sample + "log: {format: json}\n").log().format()).isEqualTo(LogFormat.JSON);
+        Path file = directory.resolve("checked.yaml");
+        Files.writeString(file, sample);
+        assertThat(MemberMain.execute("check", "--config", file.toString())).isZero();
+        Files.writeString(file, sample + "log: {format: xml}\n");
+        assertThat(MemberMain.execute("check", "--config", file.toString())).isEqualTo(2);
     }
 
     @Test

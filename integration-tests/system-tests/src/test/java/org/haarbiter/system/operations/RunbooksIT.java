@@ -132,7 +132,7 @@ class RunbooksIT {
             String newest = backups.map(Path::toString).max(String::compareTo).orElseThrow();
             Path scheduled = Files.copy(Path.of(newest), RESOURCES.workDir().resolve("scheduled.json"));
             CommandOutput check = haMaster(
-                    List.of("restore", "--config", settings("m1").toString(), "--check", scheduled.toString()));
+                    List.of("restore", "--config", settings("m1").toString(), "--dry-run", scheduled.toString()));
             assertThat(check.out()).as(check.err()).contains("is intact: cluster arena, 1 group");
         }
     }

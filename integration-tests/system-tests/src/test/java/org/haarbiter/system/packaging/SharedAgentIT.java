@@ -39,7 +39,7 @@ class SharedAgentIT {
             Files.writeString(directory.resolve("broken.yaml"), "group: [");
             Files.copy(directory.resolve("a-1.yaml"), directory.resolve("twin.yaml"));
             CommandOutput result = CommandOutput.run(
-                    new ProcessBuilder(Checkout.launcher("ha-agent"), "--config", directory.toString(), "--check"));
+                    new ProcessBuilder(Checkout.launcher("ha-agent"), "check", "--settings-only", "--config", directory.toString()));
             assertThat(result.exitCode()).isEqualTo(2);
             assertThat(result.combined())
                     .contains(

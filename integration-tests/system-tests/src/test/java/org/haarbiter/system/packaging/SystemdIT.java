@@ -83,6 +83,11 @@ class SystemdIT {
                                 "Watchdog timeout",
                                 "result watchdog",
                                 "the stop hook fenced the server");
+                assertThat(host.runChecked("journalctl -u ha-agent@db1 --output=cat --priority=warning"))
+                        .containsPattern("(?m)^WARNING \\S+: the stop hook fenced the server")
+                        .doesNotContain("INFO org.haarbiter");
+                assertThat(host.runChecked("journalctl -u ha-master --output=cat --priority=info..info"))
+                        .containsPattern("(?m)^INFO \\S+: master m1 of cluster members-eu is up");
             } finally {
                 if (client != null) {
                     client.destroyForcibly();
