@@ -93,20 +93,20 @@ final class ProcStat {
         return (state == 'Z' || state == 'X') && threads <= 1;
     }
 
-    /** Why the process can execute no further instruction; null if it can. */
+    /** Why the process can execute no further instruction, as a predicate such as "is a zombie"; null if it can. */
     @Nullable
     String exitReason() {
         if (state == 'Z' || state == 'X') {
-            return "/proc shows it as exited (state " + (char) state + ")";
+            return "is a zombie";
         }
         if ((flags & PF_EXITING) != 0) {
-            return "/proc shows it exiting";
+            return "is releasing its resources";
         }
         if ((flags & PF_SIGNALED) != 0) {
-            return "/proc shows it killed by a signal";
+            return "was killed by a signal";
         }
         if ((pendingSignals & SIGKILL_PENDING) != 0) {
-            return "SIGKILL is pending for it";
+            return "has a pending SIGKILL";
         }
         return null;
     }

@@ -153,7 +153,7 @@ public final class ProcessWatch implements AutoCloseable {
                 watched = null;
             }
         }
-        listener.onExit(process.instance(), "server process " + process.pid() + " exited: " + exitReason);
+        listener.onExit(process.instance(), exitReason);
     }
 
     /** Stops the thread. */

@@ -68,7 +68,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         pollFds.setShort(12, (short) LibC.POLLIN);
         String reason = pollExit();
         if (reason != null && stat.startTicks() == 0) {
-            throw new IOException("process " + pid + ": " + reason);
+            throw new IOException(reason);
         }
         this.instance = instance(pid, stat);
         this.killProblem = probeKill();
@@ -246,18 +246,18 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         try {
             long length = LibC.pread(statFd, statMemory, STAT_BYTES, 0);
             reason = length <= 0
-                    ? "/proc no longer lists it"
+                    ? "is no longer in /proc"
                     : stat.parse(statText, (int) length) ? stat.exitReason() : null;
         } catch (LastErrorException e) {
             if (e.getErrorCode() == LibC.EINTR) {
                 return null;
             }
-            reason = "/proc no longer lists it (" + LibC.describe(e) + ")";
+            reason = "is no longer in /proc (" + LibC.describe(e) + ")";
         }
         if (reason != null) {
-            exitReason = reason;
+            exitReason = "pid " + pid + " " + reason;
         }
-        return reason;
+        return exitReason;
     }
 
     /**
@@ -310,7 +310,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             // poll() ignores a negative descriptor.
             pollFds.setInt(8, wakeFd);
             if (LibC.poll(pollFds, 2, timeoutMillis) > 0 && pollFds.getShort(6) != 0) {
-                exitReason = "its pidfd reports the exit";
+                exitReason = "pid " + pid + " is gone according to its pidfd";
                 return exitReason;
             }
         } catch (LastErrorException e) {

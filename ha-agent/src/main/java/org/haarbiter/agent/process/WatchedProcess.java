@@ -14,7 +14,10 @@ public interface WatchedProcess {
     @Nullable
     String exitReason();
 
-    /** Checks the process now. Returns the exit reason; null if it has not exited. */
+    /**
+     * Checks the process now. Returns the evidence for its exit, such as "pid 7 is a zombie", or null if it has not exited.
+     * The evidence does not state the exit itself, because every message that quotes it does.
+     */
     @Nullable
     String pollExit();
 

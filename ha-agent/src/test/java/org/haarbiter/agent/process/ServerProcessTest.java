@@ -46,7 +46,7 @@ class ServerProcessTest {
             assertThat(exits).isEmpty();
             process.kill();
             String exit = exits.poll(10, TimeUnit.SECONDS);
-            assertThat(exit).startsWith(process.instance() + ": server process " + child.pid() + " exited: ");
+            assertThat(exit).startsWith(process.instance() + ": pid " + child.pid() + " ");
             watch.recheck();
             child.waitFor();
             watch.recheck();

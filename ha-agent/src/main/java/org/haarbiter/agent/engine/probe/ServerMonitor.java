@@ -154,19 +154,19 @@ public final class ServerMonitor<S> {
     private Observation handleNoResponse(ProbeException e) {
         WatchedProcess process = process();
         if (process == null) {
-            return lastInState(ServerState.UNKNOWN, "never reached: " + e.message());
+            return lastInState(ServerState.UNKNOWN, e.message());
         }
         String exitReason = process.pollExit();
         if (exitReason != null) {
             probe.recheckProcess();
-            return lastInState(ServerState.DEAD, "server process " + process.pid() + " exited: " + exitReason);
+            return lastInState(ServerState.DEAD, exitReason);
         }
         return switch (e.kind()) {
             case NOT_LISTENING ->
                 hasResponded
                         ? lastInState(
                                 ServerState.REJECTING,
-                                "the server has stopped listening (" + e.message() + ") and is shutting down")
+                                "it is shutting down (" + e.message() + ")")
                         : lastInState(ServerState.STARTING, "process " + process.pid() + " is not listening yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
             case TIMEOUT -> handleTimeout(process);
@@ -179,13 +179,10 @@ public final class ServerMonitor<S> {
         long elapsedMillis = (now - pendingSinceNanos) / 1_000_000;
         long timeoutMillis = cpuMonitor.timeoutMillis(process, probeTimeoutMillis, busyTimeoutMillis, now)
                 + probe.extraTimeoutMillis();
-        String message = "the server has not responded for " + elapsedMillis + " ms";
+        String message = "pid " + process.pid() + " has not responded for " + elapsedMillis + " ms";
         return elapsedMillis < timeoutMillis
                 ? lastInState(null, message)
-                : lastInState(
-                        ServerState.HUNG,
-                        message + " (must be less than " + timeoutMillis + "), and its process " + process.pid()
-                                + " exists");
+                : lastInState(ServerState.HUNG, message + " (the timeout is " + timeoutMillis + " ms)");
     }
 
     /** The last observation of this process with the given state; null keeps the previous state. */
@@ -256,7 +253,7 @@ public final class ServerMonitor<S> {
         WatchedProcess process = probe.process(current);
         String exitReason = process.pollExit();
         if (exitReason != null) {
-            throw new EngineException("the server process " + process.pid() + " has exited: " + exitReason);
+            throw new EngineException("the server has exited: " + exitReason);
         }
         return current;
     }

@@ -167,7 +167,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private static ProbeException atConnectionLimit(String error) {
         return ProbeException.loginRejected(
                 ServerState.REJECTING,
-                "the server rejects new connections, including the agent's (" + error + "): raise maxclients");
+                "even the agent cannot connect (" + error + "): raise maxclients");
     }
 
     private void login(RedisConnection connection, long deadlineNanos) throws ProbeException {
@@ -503,7 +503,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 e.hasCode("BUSY")
                         ? ProbeException.rejected(
                                 ServerState.REJECTING,
-                                "the server is busy with a script and rejects all other commands (" + message + ")")
+                                "it is busy with a script (" + message + ")")
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,
                                 message.contains("ERR syntax error")

@@ -108,7 +108,7 @@ class ServerMonitorTest {
 
     @Test
     void keepsLastStateAndSingleRequestUntilTimeout() {
-        assertThat(server.probe(ProbeException.timeout("late")).detail()).isEqualTo("never reached: late");
+        assertThat(server.probe(ProbeException.timeout("late")).detail()).isEqualTo("late");
         server.probe(null);
         assertThat(server.probe(ProbeException.timeout("late")).state()).isEqualTo(ServerState.RUNNING);
         server.probe(ProbeException.timeout("late"));
@@ -159,13 +159,13 @@ class ServerMonitorTest {
     void exitedProcessIsDeadAndSlowSuccessorIsProbedOnce() {
         server.probe(null);
         server.probe(ProbeException.timeout("late"));
-        server.process.exitReason = "state Z";
+        server.process.exitReason = "pid 1 is a zombie";
         for (ProbeException failure : List.of(
                 ProbeException.notListening("x"),
                 ProbeException.unreachable("x"),
                 ProbeException.connectionLost("x"),
                 ProbeException.timeout("x"))) {
-            assertThat(server.probe(failure).detail()).isEqualTo("server process 1 exited: state Z");
+            assertThat(server.probe(failure).detail()).isEqualTo("pid 1 is a zombie");
         }
         int requestsBefore = server.requests;
         server.probe(ProbeException.timeout("it reads its file"));

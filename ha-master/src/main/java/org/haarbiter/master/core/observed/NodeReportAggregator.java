@@ -84,7 +84,7 @@ public final class NodeReportAggregator {
                 if (nodeState == null || nodeState.state() != ServerState.DEAD) {
                     return null;
                 }
-                exitDetails.add(name + ": " + nodeState.detail());
+                exitDetails.add("on node " + name + ", " + nodeState.detail());
                 minAcceptedTerm = Math.min(minAcceptedTerm, nodeState.acceptedTerm());
             }
             // A node that was never seen in the cluster gives no information about the others.
@@ -92,12 +92,7 @@ public final class NodeReportAggregator {
                     ? null
                     : base.ofCluster(
                             ServerState.DEAD,
-                            TextSanitizer.truncate(
-                                    (allNodes.size() == 1
-                                                    ? "its node has exited: "
-                                                    : "all " + allNodes.size() + " nodes have exited: ")
-                                            + String.join("; ", exitDetails),
-                                    WireLimits.MAX_TEXT),
+                            TextSanitizer.truncate(String.join("; ", exitDetails), WireLimits.MAX_TEXT),
                             minAcceptedTerm,
                             Set.of(),
                             base.problems());
@@ -106,7 +101,7 @@ public final class NodeReportAggregator {
         boolean electedAlive =
                 electedState != null && electedState.state() != ServerState.DEAD && electedState.elected();
         return report.state() == ServerState.HUNG && !electedAlive
-                ? clusterReport(base, report, ServerState.HUNG, node.name() + ": " + report.detail(), cutoffNanos)
+                ? clusterReport(base, report, ServerState.HUNG, "on node " + node.name() + ", " + report.detail(), cutoffNanos)
                 : null;
     }
 

@@ -349,8 +349,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         EngineNode<S> newAgent = newNode(nodes.get(0).server, TestAccount.AGENT.password());
         nodes.add(newAgent);
         assertThat(newAgent.probe().state()).isEqualTo(ServerState.UNKNOWN);
-        assertThat(newAgent.probe().detail()).contains("never reached");
-        assertThat(nodes.get(0).awaitState(ServerState.DEAD).detail()).contains("exited");
+        assertThat(newAgent.probe().detail()).isNotEmpty();
+        assertThat(nodes.get(0).awaitState(ServerState.DEAD).detail()).startsWith("pid ");
     }
 
     @Test

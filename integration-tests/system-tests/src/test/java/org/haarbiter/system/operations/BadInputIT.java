@@ -203,9 +203,9 @@ class BadInputIT {
                 assertThat(connections.size()).isLessThan(100);
             }
             cluster.agent(replica.name()).start();
-            assertThat(awaitOutput(cluster, "rejects new connections", "status"))
+            assertThat(awaitOutput(cluster, "even the agent cannot connect", "status"))
                     .contains(replica.name());
-            assertThat(awaitOutput(cluster, "rejects new connections", "why", TestCluster.GROUP))
+            assertThat(awaitOutput(cluster, "even the agent cannot connect", "why", TestCluster.GROUP))
                     .contains("raise max_connections");
         } finally {
             for (Connection connection : connections) {

@@ -79,7 +79,7 @@ public final class MysqlException extends Exception {
 
     /** Describes an {@link #isTooManyConnections} error, with its remedy. */
     public String connectionLimitMessage() {
-        return "it rejects new connections, including the agent's (" + getMessage() + "): raise "
+        return "even the agent cannot connect (" + getMessage() + "): raise "
                 + (code == TOO_MANY_CONNECTIONS ? "max_connections" : "max_user_connections");
     }
 }
