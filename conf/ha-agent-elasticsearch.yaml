@@ -1,7 +1,7 @@
 # Agent for one Elasticsearch node: scripts/ha-agent --config ha-agent-elasticsearch.yaml
 # Run one on every node of every cluster. The general keys are described in ha-agent.yaml. See docs/how-to/elasticsearch.md.
 
-group: orders                       # the primary cluster with its backup; becomes part of its DNS names
+group: orders                       # the primary cluster and its standby; part of its DNS names
 member: north                       # this cluster, unique in its group; the same on all its nodes
 site: north                         # the data centre
 address: "10.0.1.31:9200"           # this node's address for clients, the agent and DNS; use the same port on all nodes
@@ -21,4 +21,4 @@ server:
   # credentials-file: /etc/ha-arbiter/agent-credentials.yaml   # 'user:' and 'password:', if security is enabled
   # ca-file: /etc/ha-arbiter/elasticsearch-ca.crt   # for HTTPS: the CA of the nodes' certificates, which must include the host of 'address'
   # probe-timeout-millis: 1500      # a node that does not respond for this long is considered hung
-  # election-timeout-millis: 6000   # a cluster without an elected node for this long is considered hung
+  # election-timeout-millis: 6000   # a cluster without an elected master node for this long is considered hung

@@ -1,7 +1,7 @@
 # Agent for one Redis server: scripts/ha-agent --config ha-agent-redis.yaml
 # The general keys are described in ha-agent.yaml.
 
-group: cache-0001                   # the replicated database; becomes part of its DNS names
+group: cache-0001                   # the replication group; part of its DNS names
 member: cache-0001-a                # this server, unique in its group
 site: north                         # the data centre
 address: "10.0.1.21:6379"           # where clients, replicas and the agent reach the server; with 'tls' below its TLS port
@@ -29,4 +29,4 @@ server:
   #   certificate: /etc/ha-arbiter/redis-client.crt
   #   key: /etc/ha-arbiter/redis-client.key
   #   ca: /etc/ha-arbiter/redis-ca.crt
-  #   verify-host: true             # the server's certificate names the host of 'address'
+  #   verify-host: true             # the server's certificate must include the host of 'address'

@@ -2,7 +2,7 @@
 # The common settings. For all keys and defaults, see docs/reference/configuration.md (/usr/share/doc/ha-arbiter-agent).
 # Relative paths are resolved against this file's directory.
 
-group: shard-0001                   # the replicated database; becomes part of its DNS names
+group: shard-0001                   # the replication group; part of its DNS names
 member: shard-0001-a                # this server, unique in its group
 site: north                         # the data centre
 address: "10.0.1.21:3306"           # where clients and replicas reach the server
@@ -12,7 +12,7 @@ agent-address: "10.0.1.21:7401"     # where the agents of the group's other memb
 
 masters: ["10.0.1.11:7201", "10.0.2.11:7201", "10.0.3.11:7201"]   # every master's 'agents' address
 state-directory: /var/lib/ha-arbiter/agent
-metrics: "127.0.0.1:9101"           # Prometheus; leave out for none
+metrics: "127.0.0.1:9101"           # optional; for Prometheus
 #health: "10.0.1.21:9201"            # optional; load balancer checks such as /primary and /replica
 
 timing: {profile: normal}           # the same as the masters'

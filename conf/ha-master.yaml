@@ -1,4 +1,4 @@
-# One of the masters: scripts/ha-master --config ha-master.yaml
+# One master: scripts/ha-master --config ha-master.yaml
 # The common settings. For all keys and defaults, see docs/reference/configuration.md (/usr/share/doc/ha-arbiter-master).
 # Relative paths are resolved against this file's directory.
 
@@ -64,8 +64,8 @@ dns:                                # omit this section if the arbiter manages n
   authoritative-servers: ["10.0.9.53:53", "10.0.9.54:53"]   # a switch is complete when all return the new records
   key-file: /etc/ha-arbiter/zone-key.yaml   # 'user: KEY-NAME' and 'password: BASE64', readable by its owner only
   # algorithm: hmac-sha256
-  # write-name: "{group}-rw"        # holds the primary's address
-  # read-name: "{group}-ro"         # holds the healthy replicas' addresses
+  # write-name: "{group}-rw"        # resolves to the primary
+  # read-name: "{group}-ro"         # resolves to the healthy replicas
   # ttl-seconds: 1
   # read-max-lag-millis: 10000
   # timeout-millis: 1000            # timeout of an update or a verification

@@ -12,7 +12,7 @@ series:                             # groups whose names differ by a number, 000
   writes: members-{}-rw.db.example  # {} is the number
   reads: members-{}-near.db.example # replicas in this centre, read before the primary: a traffic class (hactl traffic-class set)
   port: 3306
-  schemas: 1                        # in each group: member_0
+  schemas: 1                        # per group; the first is named member_0
 
 site: north
 caches:
@@ -22,9 +22,9 @@ caches:
 stream: {name-servers: ["10.0.1.21:9876", "10.0.2.21:9876"], topic: members}
 
 search:
-  reads: members-search.db.example:9200       # the primary cluster, by the arbiter's name
-  shards: 12                                  # of the index that 'member schema' creates: below 50 GB each, a multiple of the data nodes
-  shards-per-node: 12                         # with their replicas: keeps them spread evenly
+  reads: members-search.db.example:9200       # the arbiter's DNS name for the primary cluster
+  shards: 12                                  # for the index that 'member schema' creates; keep each below 50 GB, and use a multiple of the data nodes
+  shards-per-node: 12                         # maximum per node, including replica shards; spreads them evenly
   clusters:
     north: {nodes: ["10.0.1.31:9200", "10.0.1.32:9200"]}
     south: {nodes: ["10.0.2.31:9200", "10.0.2.32:9200"]}
@@ -32,6 +32,6 @@ search:
 
 rate-limits: {total: 20000, other-callers: 100, per-subject: 20} # requests per second: in total, for unlisted callers, per member or account
 audit: {max-accounts: 10, max-former-members: 2}     # report members with more accounts, and accounts that more members unbound in 30 days
-callers:                            # by the header Caller
+callers:                            # identified by the HTTP header Caller
   orders: {rate: 15000}
   marketing: {rate: 300, search: "marketing.db.example:9200"}   # its searches go to the cluster 'market', isolated from other callers

@@ -1,8 +1,8 @@
-# Sourced by the launchers beside it: finds the program, in a package's tree (MODULE.jar, lib) or in a checkout that is built.
+# Sourced by the launchers beside it: finds the program in an installed package (MODULE.jar, lib) or in a built checkout.
 # shellcheck shell=bash
 home=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)
 
-# find_program MODULE: sets jar, libraries, and archive, which archive-classes.sh makes.
+# find_program MODULE: sets jar, libraries, and archive, the CDS archive from archive-classes.sh.
 find_program() {
   local module=$1
   jar=$home/$module.jar

@@ -78,7 +78,7 @@ public final class SettingsSection {
 
     /** A required, non-empty string. */
     public String string(String key) {
-        return string(key, ANY_TEXT, "a text");
+        return string(key, ANY_TEXT, "a string");
     }
 
     /** A required string that must match the pattern entirely. */
@@ -88,7 +88,7 @@ public final class SettingsSection {
 
     /** An optional string, which must not be empty if present. */
     public String string(String key, String fallback) {
-        return string(key, fallback, ANY_TEXT, "a text");
+        return string(key, fallback, ANY_TEXT, "a string");
     }
 
     /** An optional string, which must match the pattern entirely if present. */
@@ -115,11 +115,11 @@ public final class SettingsSection {
 
     /** A required string that is never quoted in messages. */
     public String secret(String key) {
-        Node node = find(key, "a text", null);
+        Node node = find(key, "a string", null);
         if (node instanceof ScalarNode scalar && !scalar.getValue().isEmpty()) {
             return scalar.getValue();
         }
-        error(key, node == null ? "missing (must be given)" : "(must be a non-empty string)");
+        error(key, node == null ? "missing (must be a non-empty string)" : "(must be a non-empty string)");
         return "?";
     }
 

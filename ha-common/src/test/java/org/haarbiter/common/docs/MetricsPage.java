@@ -56,7 +56,7 @@ public final class MetricsPage {
             ((List<?>) field.get(collector)).forEach(name -> names.add(String.valueOf(name)));
             return names;
         } catch (IllegalAccessException e) {
-            throw new AssertionError(collector + " keeps its labels from us", e);
+            throw new AssertionError("cannot read the label names of " + collector, e);
         }
     }
 
@@ -66,7 +66,7 @@ public final class MetricsPage {
         rows.forEach(row -> sorted.put(row.name(), row));
         TreeMap<String, List<String>> alerts = alertsByMetric();
         StringBuilder table =
-                new StringBuilder("| metric | type | labels | meaning | alerts |\n| --- | --- | --- | --- | --- |\n");
+                new StringBuilder("| metric | type | labels | description | alerts |\n| --- | --- | --- | --- | --- |\n");
         for (Row row : sorted.values()) {
             table.append("| `")
                     .append(row.name())

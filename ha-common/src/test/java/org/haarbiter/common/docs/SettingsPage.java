@@ -19,8 +19,8 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.tls.TlsSettings;
 
 /**
- * The reference of settings. What the code knows of a key is printed: its path, what it must be, its default. What it is for is
- * written by hand in the last column of the page, and nowhere else, so that is kept.
+ * Generates the tables of the configuration reference. A key's path, allowed values and default come from the code. Its
+ * description is edited in the page's last column, and is preserved.
  */
 public final class SettingsPage {
     private static final GeneratedPage PAGE = new GeneratedPage("reference/configuration.md");
@@ -38,7 +38,7 @@ public final class SettingsPage {
 
     private SettingsPage() {}
 
-    /** Fails where the table under the heading isn't that of this reader's keys, or doesn't say what one is for. */
+    /** Fails if the table under the heading differs from this reader's keys, or if a key has no description. */
     public static void check(String heading, Function<SettingsSection, ?> reader) throws IOException {
         TreeMap<String, SettingsKeyScanner.Key> keys = SettingsKeyScanner.of(reader);
         if (reader != COMMON) {
@@ -50,7 +50,7 @@ public final class SettingsPage {
             descriptions.put(row.group(1), row.group(2));
         }
         StringBuilder table =
-                new StringBuilder("| key | must be | default | what it is for |\n| --- | --- | --- | --- |\n");
+                new StringBuilder("| key | allowed values | default | description |\n| --- | --- | --- | --- |\n");
         keys.forEach((name, key) -> table.append("| `")
                 .append(name)
                 .append(key.onlyWith().isEmpty() ? "`" : "` (" + String.join(", ", key.onlyWith()) + ")")
@@ -64,7 +64,7 @@ public final class SettingsPage {
         PAGE.checkTable(heading, table.toString());
         assertThat(keys.keySet())
                 .as(
-                        "keys of which docs/reference/configuration.md doesn't say yet what they are for: write it there, in place of '?'")
+                        "every key needs a description: replace its '?' in docs/reference/configuration.md")
                 .allMatch(name -> descriptions.getOrDefault(name, "?").length() > 1);
     }
 

@@ -30,7 +30,7 @@ public final class SettingsKeyScanner {
     private record KeySpec(String expected, @Nullable String fallback) {
         /** Some ask for any text only to quote it in a message: whatever else is asked of the same key says more. */
         boolean isGeneric() {
-            return expected.equals("a text") || equals(SECTION);
+            return expected.equals("a string") || equals(SECTION);
         }
     }
 
@@ -53,7 +53,7 @@ public final class SettingsKeyScanner {
 
         /** What counts where it isn't given. */
         public String fallback() {
-            return withVariants(each -> each.fallback() == null ? "must be given" : each.fallback());
+            return withVariants(each -> each.fallback() == null ? "required" : each.fallback());
         }
 
         private String withVariants(Function<KeySpec, String> part) {

@@ -156,7 +156,7 @@ class SettingsReaderTest {
     @Test
     void reportsRequiredKeyMissingFromEmptyFile() {
         assertThat(errors("# nothing\n", root -> root.section("dns").string("zone")))
-                .containsExactly("t:1: dns.zone: missing (must be a text)");
+                .containsExactly("t:1: dns.zone: missing (must be a string)");
     }
 
     @Test

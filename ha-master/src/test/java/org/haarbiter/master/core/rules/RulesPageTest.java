@@ -4,17 +4,17 @@ import java.io.IOException;
 import org.haarbiter.common.docs.GeneratedPage;
 import org.junit.jupiter.api.Test;
 
-/** The page of rules is printed from the table. */
+/** The reference of failover rules is generated from the rule table. */
 class RulesPageTest {
     @Test
     void rulesPageMatchesRuleTable() throws IOException {
         StringBuilder page = new StringBuilder("""
-                # The rules
+                # Failover rules
 
-                The leader looks at every group with this table, in this order; the first rule that acts or holds ends the search.
-                `hactl why GROUP --rules` shows what each says of a group now.
+                The leader evaluates these rules for every group, in this order, and stops at the first rule that fires or blocks.
+                `hactl why GROUP --rules` shows each rule's current result for a group.
 
-                | rule | what it does |
+                | rule | description |
                 | --- | --- |
                 """);
         for (Rule rule : Rule.values()) {
