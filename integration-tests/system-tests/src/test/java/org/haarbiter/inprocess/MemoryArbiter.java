@@ -18,6 +18,7 @@ import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.net.FreeEndpoint;
@@ -132,7 +133,8 @@ final class MemoryArbiter implements AutoCloseable {
                 new MasterSettings.Security(
                         null, tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name), access),
                 hooks,
-                console);
+                console,
+                LogSettings.DEFAULTS);
         CollectorRegistry registry = new CollectorRegistry();
         registries.put(name, registry);
         MasterNode node = new MasterNode(settings, dns, registry, SystemdNotifier.none(), (message, cause) -> {
