@@ -41,9 +41,13 @@ final class WhyCommand extends ArbiterCommand {
         out().println(view.summary());
         out().println();
         hactl().problemPrinter().print(view.problems());
-        out().println(printer.bold("GUARANTEES"));
-        view.guarantees().forEach(message -> out().println("  - " + message));
-        if (!view.state().equals("not-adopted")) {
+        if (!view.guarantees().isEmpty()) {
+            out().println(printer.bold("GUARANTEES"));
+            for (WhyView.Guarantee guarantee : view.guarantees()) {
+                out().println("  - " + guarantee.failure() + ": " + (guarantee.survived() ? "survived" : "not survived")
+                        + (guarantee.warning() ? " (warning)" : "") + "; loses " + guarantee.loss());
+                out().println("      " + guarantee.detail());
+            }
             out().println("  - " + describeLastSwitch(view));
         }
         if (!view.stats().isEmpty()) {

@@ -20,6 +20,7 @@ import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.assertj.core.api.InstanceOfAssertFactories;
@@ -312,11 +313,74 @@ class HactlTest {
         assertThat(result.code()).isZero();
         assertThat(result.out())
                 .contains("healthy: db-1 is writable at epoch 1")
-                .contains("lossless: every commit of db-1 waits for 1 of 2 replicas")
-                .contains(
-                        "triggers an automatic failover to one of db-2, db-3; this tolerates the loss of 0 replica(s)")
+                .contains("- Primary fails: survived; loses nothing")
+                .contains("Automatic failover to db-2 or db-3. Every commit waits for 1 of 2 replicas")
                 .containsPattern("PRIMARY_DEAD +skipped")
                 .contains("When the primary's process exits, a replica is promoted.");
+    }
+
+    /** Each guarantee of a group as {@code FAILURE: SURVIVED}, followed by {@code !} for a warning. */
+    private List<String> guarantees(String group) throws IOException {
+        List<String> rows = new ArrayList<>();
+        for (var row : hactl("why", group, "-o", "json").json().path("guarantees")) {
+            rows.add(row.path("failure").asText() + ": " + row.path("survived").asBoolean()
+                    + (row.path("warning").asBoolean() ? "!" : ""));
+        }
+        return rows;
+    }
+
+    @Test
+    void guaranteesReflectRemainingReplicas() throws IOException {
+        assertThat(guarantees("orders"))
+                .containsExactly(
+                        "Primary fails: true",
+                        "Replica fails: true",
+                        "Primary and a replica fail: false",
+                        "Primary's agent fails: true",
+                        "Masters lose quorum: true");
+
+        assertThat(hactl("fence", "orders", "db-3", REASON).code()).isZero();
+
+        assertThat(guarantees("orders")).contains("Primary fails: false!", "Replica fails: false!");
+    }
+
+    @Test
+    void guaranteesReflectPolicyAndPause() throws IOException {
+        arbiter.addGroup("carts", 2, 4);
+        assertThat(hactl("group", "set", "carts", "--durability", "available", REASON)
+                        .code())
+                .isZero();
+        assertThat(guarantees("carts")).contains("Primary and a replica fail: true", "Primary's agent fails: false!");
+        assertThat(hactl("why", "carts").out()).contains("Primary fails: survived; loses recent writes");
+
+        assertThat(hactl("pause", "carts", REASON).code()).isZero();
+
+        assertThat(guarantees("carts")).contains("Primary fails: false!", "Primary and a replica fail: false");
+    }
+
+    @Test
+    void statusGivesSiteOfEachMemberWithProblem() throws IOException {
+        arbiter.server("orders/db-3").state = ServerState.DEAD;
+
+        assertThat(hactl("status", "-o", "json")
+                        .json()
+                        .at("/groups/0/health/problemSites")
+                        .toString())
+                .isEqualTo("{\"db-3\":\"north\"}");
+    }
+
+    @Test
+    void historyReportsHighestLagOfRunningReplicas() throws IOException, InterruptedException {
+        arbiter.server("orders/db-1").lagMillis = 900;
+        arbiter.server("orders/db-2").lagMillis = 40;
+        arbiter.server("orders/db-3").lagMillis = 70;
+        assertThat(send("GET", "/v1/groups/orders/history", "").body())
+                .contains("\"lagMillis\":70,\"commitWaitMillis\":0");
+
+        arbiter.server("orders/db-3").state = ServerState.HUNG;
+
+        assertThat(send("GET", "/v1/groups/orders/history", "").body()).contains("\"lagMillis\":40,");
+        assertThat(send("GET", "/v1/groups/nope/history", "").statusCode()).isEqualTo(404);
     }
 
     @Test
@@ -335,7 +399,7 @@ class HactlTest {
     void showsAgentLossProtection() {
         String sealed = "lossless: db-1 cannot acknowledge writes once its replicas are sealed";
         assertThat(hactl("why", "orders").out())
-                .contains("- agent lost: " + sealed)
+                .contains("- Primary's agent fails: survived; loses nothing", sealed.substring(1))
                 .contains("no service manager fences it (WatchdogSec, ExecStopPost)");
 
         arbiter.server("orders/db-1").watchdog = new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_000);

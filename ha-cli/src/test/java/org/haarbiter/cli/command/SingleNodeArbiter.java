@@ -23,6 +23,7 @@ import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
@@ -55,6 +56,7 @@ import org.haarbiter.master.admin.Authorizer;
 import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
+import org.haarbiter.master.admin.ReplicationHistory;
 import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.codec.StateCodec;
@@ -438,6 +440,16 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     public CompletableFuture<WhyView> explain(String name, boolean local) {
         return respond(
                 local, () -> Views.explain(arbiter, masterInfo(), name, System.nanoTime(), System.currentTimeMillis()));
+    }
+
+    /** Returns a history with one sample, of the current reports. */
+    @Override
+    public CompletableFuture<GroupHistoryView> history(String name, boolean local) {
+        return respond(local, () -> {
+            ReplicationHistory history = new ReplicationHistory(TIMEOUTS.heartbeatTimeoutMillis());
+            history.sample(arbiter, name, System.nanoTime());
+            return history.view(arbiter, name, System.nanoTime(), System.currentTimeMillis());
+        });
     }
 
     @Override

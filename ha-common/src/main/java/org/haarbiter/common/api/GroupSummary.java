@@ -1,6 +1,9 @@
 package org.haarbiter.common.api;
 
+import java.util.Collections;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.haarbiter.common.model.Problem;
 import org.jspecify.annotations.Nullable;
 
@@ -54,17 +57,20 @@ public record GroupSummary(
      * @param maxLagMillis the largest lag among the replicas; null if unknown
      * @param unreachableSites the sites in which all of the group's members are unreachable
      * @param unhealthySites the site of each unhealthy member, one element per member
+     * @param problemSites the site of each member that has a problem, by member name
      */
     public record Health(
             int members,
             int healthyMembers,
             @Nullable Long maxLagMillis,
             List<String> unreachableSites,
-            List<String> unhealthySites) {
+            List<String> unhealthySites,
+            SortedMap<String, String> problemSites) {
         /** Copies the sites. */
         public Health {
             unreachableSites = List.copyOf(unreachableSites);
             unhealthySites = List.copyOf(unhealthySites);
+            problemSites = Collections.unmodifiableSortedMap(new TreeMap<>(problemSites));
         }
     }
 
@@ -84,7 +90,8 @@ public record GroupSummary(
                 health.healthyMembers(),
                 maxLagMillis,
                 health.unreachableSites(),
-                health.unhealthySites());
+                health.unhealthySites(),
+                health.problemSites());
         return new GroupSummary(
                 name,
                 engine,

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param group the group
  * @param state the label of a {@link GroupState}
  * @param summary a one-sentence explanation
- * @param guarantees messages on which failures the group currently tolerates
+ * @param guarantees what each kind of failure would do to the group now; empty until the group is adopted
  * @param stats messages on each member's stream position and data; only for groups that consume a message stream
  * @param problems as in {@link GroupView}
  * @param lastSuccessfulSwitch the latest switch within the past year that changed the primary; null if there was none
@@ -20,7 +20,7 @@ public record WhyView(
         String group,
         String state,
         String summary,
-        List<String> guarantees,
+        List<Guarantee> guarantees,
         List<String> stats,
         List<Problem> problems,
         @Nullable CompletedSwitch lastSuccessfulSwitch,
@@ -37,6 +37,18 @@ public record WhyView(
     public WhyView withLastSwitch(@Nullable CompletedSwitch lastSwitch) {
         return new WhyView(group, state, summary, guarantees, stats, problems, lastSwitch, rules);
     }
+
+    /**
+     * What one kind of failure would do to the group now. Only {@code survived} and {@code warning} are meant for
+     * programs.
+     *
+     * @param failure what fails, such as {@code Primary fails}
+     * @param survived true if the group would have exactly one writable primary afterwards, without an operator
+     * @param loss what would be lost, such as {@code nothing}
+     * @param warning true if the group is less protected against this failure than its policy intends
+     * @param detail the reasons, in sentences
+     */
+    public record Guarantee(String failure, boolean survived, String loss, boolean warning, String detail) {}
 
     /**
      * A completed switch.

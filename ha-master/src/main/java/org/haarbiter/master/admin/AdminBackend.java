@@ -8,6 +8,7 @@ import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
@@ -37,6 +38,9 @@ public interface AdminBackend {
 
     /** Each rule's verdict on one group; fails as {@link #group} does. */
     CompletableFuture<WhyView> explain(String name, boolean local);
+
+    /** A group's last hour of lag and commit wait; fails as {@link #group} does. */
+    CompletableFuture<GroupHistoryView> history(String name, boolean local);
 
     /** Plans a switch as if it started now; fails as {@link #group} does, and if the group is not adopted. */
     CompletableFuture<PlanView> plan(PlanQuery query);

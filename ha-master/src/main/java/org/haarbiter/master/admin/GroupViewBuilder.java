@@ -63,7 +63,7 @@ final class GroupViewBuilder {
         this.reports = observed.reports();
         this.masterInfo = masterInfo;
         this.dns = group == null ? DnsNamesView.none() : dnsView(group, masterInfo);
-        this.guarantees = new GuaranteeDescriber(observed, dns);
+        this.guarantees = new GuaranteeDescriber(observed);
         MemberViewBuilder memberViews = new MemberViewBuilder(observed, arbiter, masterInfo);
         this.members = observed.memberNames().stream().map(memberViews::build).toList();
         GroupProblemFinder.Diagnosis diagnosis = GroupProblemFinder.diagnose(observed, masterInfo, dns, members);
@@ -96,7 +96,8 @@ final class GroupViewBuilder {
                         members.stream()
                                 .filter(member -> !member.healthy())
                                 .map(member -> member.site())
-                                .toList()),
+                                .toList(),
+                        problemSites()),
                 dns.state(),
                 toStrings(snapshot.pendingMembers()),
                 addressChanges(),
@@ -154,6 +155,16 @@ final class GroupViewBuilder {
                 member -> unreachable.merge(member.site(), member.state().equals("unreachable"), Boolean::logicalAnd));
         unreachable.values().removeIf(all -> !all);
         return List.copyOf(unreachable.keySet());
+    }
+
+    private SortedMap<String, String> problemSites() {
+        SortedMap<String, String> sites = new TreeMap<>();
+        for (MemberView member : members) {
+            if (problems.stream().anyMatch(problem -> problem.subject().equals(member.name()))) {
+                sites.put(member.name(), member.site());
+            }
+        }
+        return sites;
     }
 
     GroupView toView() {

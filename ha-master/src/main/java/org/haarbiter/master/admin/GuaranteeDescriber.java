@@ -3,118 +3,217 @@ package org.haarbiter.master.admin;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
-import org.haarbiter.common.api.DnsNamesView;
+import org.haarbiter.common.api.WhyView.Guarantee;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
 /** Describes which failures one group survives now, and what each would lose. */
 final class GuaranteeDescriber {
+    private static final String NOTHING = "nothing";
+    private static final String WRITES_UNTIL_OPERATOR = "write availability, until an operator intervenes";
+    private static final String WRITES_UNTIL_REPLICA = "write availability, until a replica is back";
 
     private final ObservedGroup observed;
     private final GroupSnapshot snapshot;
     private final @Nullable Group group;
     private final @Nullable Readiness readiness;
     private final SortedMap<String, ReceivedReport> reports;
-    private final DnsNamesView dns;
 
-    GuaranteeDescriber(ObservedGroup observed, DnsNamesView dns) {
+    GuaranteeDescriber(ObservedGroup observed) {
         this.observed = observed;
         this.snapshot = observed.snapshot();
         this.group = observed.group();
         this.readiness = observed.readiness();
         this.reports = observed.reports();
-        this.dns = dns;
     }
 
-    /** Returns one message for each guarantee. */
-    List<String> describe() {
-        List<String> messages = new ArrayList<>();
-        if (group == null) {
-            messages.add("none: the arbiter does not manage a group that is not adopted");
-            return messages;
+    /** Returns one guarantee for each kind of failure; none until the group is adopted. */
+    List<Guarantee> describe() {
+        if (group == null || readiness == null) {
+            return List.of();
         }
-        int replicas = group.replicas().size();
-        String primary = group.primary();
-        if (group.durability() == Durability.LOSSLESS && group.requiredAcks() > 0) {
-            messages.add("lossless: every commit of " + primary + " waits for " + group.requiredAcks() + " of "
-                    + replicas
-                    + " replicas; after a failure " + group.requiredSeals()
-                    + " of them must be reachable to prove that no data is lost");
-        } else if (group.durability() == Durability.LOSSLESS
-                && group.positionKind().streamed()) {
-            messages.add("lossless: a member is promoted only after applying the stream up to its end at the time when "
-                    + primary
-                    + " stopped accepting writes; acknowledged writes that are not in the stream are not covered"
-                    + describeStreamLag());
-        } else if (group.durability() == Durability.LOSSLESS) {
-            messages.add(
-                    "not lossless yet: commits of " + primary
-                            + " are not known to wait for acknowledgements; until they do, every failover needs an operator's decision");
-        } else if (group.durability() == Durability.BOUNDED) {
-            messages.add(group.policy().describe(group.positionKind())
-                    + ": a replica is promoted automatically only if it is within these limits of what " + primary
-                    + " wrote, or may have written, before it stopped" + describeLaggingReplicas());
-        } else {
-            messages.add("available: a failover may lose the most recent writes; the audit log records the known loss");
+        List<Guarantee> guarantees = new ArrayList<>();
+        Guarantee primaryFailure = primaryFailure(group, readiness);
+        guarantees.add(primaryFailure);
+        if (!group.replicas().isEmpty()) {
+            guarantees.add(replicaFailure(group));
+            guarantees.add(doubleFailure(group, readiness, primaryFailure));
         }
-        if (group.positionKind().supportsMinReplicas()) {
-            messages.add(describeAsyncWrites(group));
-        }
-        String missing = readiness == null ? "" : readiness.firstBlocker();
-        messages.add(
-                readiness != null && missing == null && observed.pause() == null
-                        ? "a failure of " + primary + " triggers an automatic failover to one of "
-                                + String.join(", ", readiness.candidates()) + "; this tolerates the loss of "
-                                + readiness.spareReplicas() + " replica(s)"
-                        : "a failure of " + primary + " would NOT trigger an automatic failover now"
-                                + (missing == null ? "" : ": " + missing));
-        ReceivedReport lastReport = reports.get(primary);
-        if (lastReport != null
-                && observed.isFresh(primary)
-                && lastReport.report().requiredAcks() > 0) {
-            int spare = lastReport.report().syncReplicas() - lastReport.report().requiredAcks();
-            messages.add(
-                    spare >= 0
-                            ? lastReport.report().syncReplicas() + " sync replica(s) attached, "
-                                    + lastReport.report().requiredAcks() + " required: " + spare
-                                    + " may be lost before writes block"
-                            : "writes are blocked: " + lastReport.report().requiredAcks()
-                                    + " sync replica(s) required, "
-                                    + Math.max(0, lastReport.report().syncReplicas()) + " attached");
-        }
-        Long leaseMillis = observed.leaseRemainingMillis(primary);
-        if (leaseMillis != null && leaseMillis > 0) {
-            messages.add("lease: " + primary + " may write for at most " + leaseMillis
-                    + " ms more without a renewal; an unreachable primary is replaced after that");
-        }
-        messages.add("agent lost: " + agentLossProtection(group));
-        messages.add(describeQuorumLoss(group));
-        messages.add(
-                switch (dns.state()) {
-                    case "served" -> "DNS: every authoritative server serves epoch " + group.epoch();
-                    case "pending" -> "DNS: clients may still resolve to a previous primary, which is fenced";
-                    default -> "DNS: the arbiter manages no records for this group";
-                });
-        return messages;
+        guarantees.add(agentFailure(group));
+        guarantees.add(quorumLoss(group));
+        return guarantees;
     }
 
-    /** Describes the guarantees of a server that acknowledges writes without waiting for replicas. */
-    private static String describeAsyncWrites(Group adoptedGroup) {
-        String primary = adoptedGroup.primary();
-        return (adoptedGroup.requiredAcks() > 0
-                        ? primary + " rejects writes while fewer than " + adoptedGroup.requiredAcks()
-                                + " replica(s) have responded within its min-replicas-max-lag; "
-                        : primary + " accepts writes even with no replica attached; ")
-                + "an acknowledged write can be lost until a replica has it: a client that cannot tolerate that must send WAIT 1 after the"
-                + " write, and treat a lower count as an unknown outcome";
+    private Guarantee primaryFailure(Group adoptedGroup, Readiness ready) {
+        String failure = "Primary fails";
+        String durability = " " + describeDurability(adoptedGroup);
+        String blocker = ready.firstBlocker();
+        if (blocker != null || observed.pause() != null) {
+            String reason = blocker == null
+                    ? "Automatic failover is paused."
+                    : "Automatic failover is not possible. " + Problem.withPeriod(blocker);
+            return new Guarantee(failure, false, WRITES_UNTIL_OPERATOR, true, reason + durability);
+        }
+        String failover = "Automatic failover to " + String.join(" or ", ready.candidates());
+        if (blocksWritesWith(adoptedGroup, observed.reachableReplicas().size() - 1)) {
+            return new Guarantee(
+                    failure,
+                    false,
+                    WRITES_UNTIL_REPLICA,
+                    true,
+                    failover + ", which would have no replica to acknowledge its writes." + durability);
+        }
+        boolean cooldown = snapshot.cooldownRemainingMillis() > 0;
+        return new Guarantee(
+                failure,
+                true,
+                failoverLoss(adoptedGroup),
+                cooldown,
+                failover + (cooldown ? ", once the failover cooldown has ended." : ".") + durability);
+    }
+
+    /** The primary and any one replica fail together. A group of three members is not expected to survive that. */
+    private Guarantee doubleFailure(Group adoptedGroup, Readiness ready, Guarantee primaryFailure) {
+        String failure = "Primary and a replica fail";
+        if (!primaryFailure.survived()) {
+            return new Guarantee(
+                    failure, false, WRITES_UNTIL_OPERATOR, false, "The primary's failure alone is not survived.");
+        }
+        if (ready.spareReplicas() < 1 || ready.candidates().size() < 2) {
+            String needed = ready.spareReplicas() < 1
+                    ? "every reachable replica."
+                    : ready.candidates().get(0) + ", the only eligible replica.";
+            return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, false, "A failover needs " + needed);
+        }
+        if (blocksWritesWith(adoptedGroup, observed.reachableReplicas().size() - 2)) {
+            return new Guarantee(
+                    failure,
+                    false,
+                    WRITES_UNTIL_REPLICA,
+                    false,
+                    "The new primary would have no replica to acknowledge its writes.");
+        }
+        return new Guarantee(
+                failure,
+                true,
+                primaryFailure.loss(),
+                false,
+                "A failover tolerates the loss of " + replicas(ready.spareReplicas()) + ".");
+    }
+
+    private Guarantee replicaFailure(Group adoptedGroup) {
+        String failure = "Replica fails";
+        int required = adoptedGroup.requiredAcks();
+        if (required == 0) {
+            return new Guarantee(failure, true, NOTHING, false, "Writes do not wait for replicas.");
+        }
+        ReceivedReport primaryReport = reports.get(adoptedGroup.primary());
+        int attached = primaryReport != null && observed.isFresh(adoptedGroup.primary())
+                ? Math.max(0, primaryReport.report().syncReplicas())
+                : observed.reachableReplicas().size();
+        String detail = "Sync replicas: " + attached + " attached, " + required + " required.";
+        if (attached > required) {
+            return new Guarantee(failure, true, NOTHING, false, detail);
+        }
+        if (observed.pause() != null) {
+            detail += " The required acks are not lowered during a pause.";
+            return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, true, detail);
+        }
+        if (blocksWritesWith(adoptedGroup, attached - 1)) {
+            return new Guarantee(failure, false, WRITES_UNTIL_REPLICA, true, detail);
+        }
+        String timeout = seconds(snapshot.timeouts().waits().syncReplicaTimeoutMillis());
+        detail += " The required acks are lowered after sync-replica-timeout-millis.";
+        return new Guarantee(failure, true, "write availability, for " + timeout, true, detail);
+    }
+
+    /** True if a primary with this number of replicas accepts no writes until another one is back. */
+    private static boolean blocksWritesWith(Group adoptedGroup, int replicas) {
+        return replicas < 1
+                && adoptedGroup.requiredAcks() > 0
+                && adoptedGroup.policy().onNoSyncReplica() != NoSyncReplicaPolicy.DEGRADE;
+    }
+
+    /** The data that an automatic failover may lose. */
+    private static String failoverLoss(Group adoptedGroup) {
+        Policy policy = adoptedGroup.policy();
+        List<String> limits = new ArrayList<>();
+        if (policy.maxLagMillis() > 0) {
+            limits.add(seconds(policy.maxLagMillis()));
+        }
+        if (policy.maxLagTransactions() > 0) {
+            limits.add(policy.maxLagTransactions() + " "
+                    + adoptedGroup.positionKind().unit());
+        }
+        return switch (adoptedGroup.durability()) {
+            case LOSSLESS -> adoptedGroup.isLosslessByAcks() ? NOTHING : "writes that are not in the stream";
+            case BOUNDED -> "recent writes, up to " + String.join(" and ", limits);
+            case AVAILABLE -> "recent writes, without a limit";
+        };
+    }
+
+    private String describeDurability(Group adoptedGroup) {
+        String text = switch (adoptedGroup.durability()) {
+            case LOSSLESS -> {
+                if (!adoptedGroup.isLosslessByAcks()) {
+                    yield "The candidate first applies the stream to its end" + describeStreamLag() + ".";
+                }
+                yield adoptedGroup.requiredAcks() == 0
+                        ? "The group is not lossless now."
+                        : "Every commit waits for " + adoptedGroup.requiredAcks() + " of "
+                                + replicas(adoptedGroup.replicas().size()) + ", so a failover needs "
+                                + adoptedGroup.requiredSeals() + " of them.";
+            }
+            case BOUNDED -> "Only a replica within the lag limits is promoted" + describeLaggingReplicas() + ".";
+            case AVAILABLE -> "The audit log records the known loss.";
+        };
+        return adoptedGroup.positionKind().supportsMinReplicas()
+                ? text + " A client that must not lose a write sends WAIT 1 after it."
+                : text;
+    }
+
+    private static String replicas(int count) {
+        return count + (count == 1 ? " replica" : " replicas");
+    }
+
+    private static String seconds(long millis) {
+        return Views.seconds(Timeouts.nanos(millis));
+    }
+
+    private Guarantee agentFailure(Group adoptedGroup) {
+        boolean sealed = adoptedGroup.isLosslessByAcks() && adoptedGroup.requiredAcks() > 0;
+        boolean survived = sealed || fencesInTime(primaryWatchdog(adoptedGroup));
+        String protection = agentLossProtection(adoptedGroup);
+        return new Guarantee(
+                "Primary's agent fails",
+                survived,
+                survived ? failoverLoss(adoptedGroup) : "writes on the old primary, if split brain occurs",
+                !survived,
+                Character.toUpperCase(protection.charAt(0)) + protection.substring(1) + ".");
+    }
+
+    /** The watchdog of the primary's agent; null if there is no recent report. */
+    private @Nullable WatchdogStatus primaryWatchdog(Group adoptedGroup) {
+        ReceivedReport lastReport = reports.get(adoptedGroup.primary());
+        return lastReport == null || !observed.isFresh(adoptedGroup.primary())
+                ? null
+                : lastReport.report().watchdog();
+    }
+
+    private static boolean fencesInTime(@Nullable WatchdogStatus watchdog) {
+        return watchdog != null && watchdog.kind().compareTo(WatchdogStatus.Kind.IN_TIME) >= 0;
     }
 
     /** Describes how far each reachable replica has applied the stream. */
@@ -156,10 +255,7 @@ final class GuaranteeDescriber {
      */
     String agentLossProtection(Group adoptedGroup) {
         String primary = adoptedGroup.primary();
-        ReceivedReport lastReport = reports.get(primary);
-        WatchdogStatus watchdog = lastReport == null || !observed.isFresh(primary)
-                ? null
-                : lastReport.report().watchdog();
+        WatchdogStatus watchdog = primaryWatchdog(adoptedGroup);
         String watchdogText = watchdog == null
                 ? "it is currently unknown whether a service manager would fence " + primary
                 : describeWatchdog(watchdog);
@@ -169,7 +265,7 @@ final class GuaranteeDescriber {
                     + " cannot acknowledge writes once its replicas are sealed, and no replica is promoted before that; "
                     + watchdogText + weakerText;
         }
-        boolean fencedInTime = watchdog != null && watchdog.kind().compareTo(WatchdogStatus.Kind.IN_TIME) >= 0;
+        boolean fencedInTime = fencesInTime(watchdog);
         if (adoptedGroup.positionKind().streamed()) {
             return (fencedInTime
                             ? "fenced in time: "
@@ -217,22 +313,30 @@ final class GuaranteeDescriber {
         };
     }
 
-    private String describeQuorumLoss(Group adoptedGroup) {
-        String primary = adoptedGroup.primary();
+    private Guarantee quorumLoss(Group adoptedGroup) {
+        String failure = "Masters lose quorum";
+        String fenced = "The primary is fenced when its lease expires";
+        String writes = "write availability, until quorum is restored";
         if (snapshot.timeouts().onQuorumLoss() == QuorumLossPolicy.FENCE) {
-            return "without masters: " + primary + " is fenced when its lease expires (on-quorum-loss: fence)";
+            return new Guarantee(failure, false, writes, false, fenced + " (on-quorum-loss: fence).");
         }
         if (adoptedGroup.peers().isEmpty()) {
-            return "without masters: " + primary
-                    + " would be fenced when its lease expires, because its agent is not known to have a list of electable replicas that could grant a peer lease";
+            return new Guarantee(
+                    failure, false, writes, true, fenced + ", because no replica is known to grant a peer lease.");
         }
         List<String> unreachable = adoptedGroup.peers().stream()
                 .filter(peer -> !observed.isFresh(peer))
                 .toList();
-        return "without masters: " + primary + " stays writable while the agents of all of "
-                + String.join(", ", adoptedGroup.peers()) + " grant it a peer lease"
-                + (unreachable.isEmpty()
-                        ? ""
-                        : "; no heartbeat from " + String.join(", ", unreachable) + " now, so it would be fenced");
+        if (!unreachable.isEmpty()) {
+            String cause = ", because it needs a peer lease from unreachable members: " + String.join(", ", unreachable);
+            return new Guarantee(failure, false, writes, true, fenced + cause + ".");
+        }
+        return new Guarantee(
+                failure,
+                true,
+                "automatic failover, until quorum is restored",
+                false,
+                "The primary stays writable with a peer lease from " + String.join(" and ", adoptedGroup.peers())
+                        + ".");
     }
 }

@@ -12,6 +12,7 @@ import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.PlanView;
@@ -77,6 +78,12 @@ final class RouteTable {
                     WhyView.class,
                     "Returns the current result of every failover rule for a group.",
                     (backend, call) -> backend.explain(call.name(), call.flag(LOCAL)),
+                    LOCAL),
+            view(
+                    "/v1/groups/{name}/history",
+                    GroupHistoryView.class,
+                    "Returns a group's replication lag and commit wait in the last hour.",
+                    (backend, call) -> backend.history(call.name(), call.flag(LOCAL)),
                     LOCAL),
             view(
                     "/v1/groups/{name}/plan",

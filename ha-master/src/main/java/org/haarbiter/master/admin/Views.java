@@ -311,7 +311,7 @@ public final class Views {
                         .toList());
     }
 
-    private static void requireGroup(Arbiter arbiter, String name) throws AdminException {
+    static void requireGroup(Arbiter arbiter, String name) throws AdminException {
         if (!arbiter.isKnownGroup(name)) {
             throw groupNotFound(name, arbiter.groups());
         }

@@ -24,6 +24,7 @@ import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MasterView;
@@ -40,6 +41,7 @@ import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
+import org.haarbiter.master.admin.ReplicationHistory;
 import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.audit.AuditHistory;
@@ -77,6 +79,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private final RaftMembershipService membership;
     private final LastSwitchIndex lastSwitches;
     private final GroupSummaryCache summaryCache = new GroupSummaryCache();
+    private final ReplicationHistory replicationHistory;
     private final FleetStatusCache<StatusView> fleetCache;
     private final ConcurrentHashMap<String, FleetStatusCache<SiteView>> siteCaches = new ConcurrentHashMap<>();
 
@@ -124,6 +127,31 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 GroupSummaryCache.REFRESH_SECONDS,
                 GroupSummaryCache.REFRESH_SECONDS,
                 TimeUnit.SECONDS);
+        this.replicationHistory = new ReplicationHistory(settings.timing().heartbeatTimeoutMillis());
+        FleetStatusCache<Boolean> sampling =
+                new FleetStatusCache<>(node.loop(), term -> historySampler(), viewExecutor);
+        // A round fails only if the master is overloaded, and leaves a gap in the history.
+        var unusedSampling = viewExecutor.scheduleWithFixedDelay(
+                sampling::get,
+                ReplicationHistory.SAMPLE_INTERVAL_SECONDS,
+                ReplicationHistory.SAMPLE_INTERVAL_SECONDS,
+                TimeUnit.SECONDS);
+    }
+
+    /** Samples every group. As a builder it runs in short low-priority slices, which do not hold up decisions. */
+    private FleetStatusCache.Builder<Boolean> historySampler() {
+        return new FleetStatusCache.Builder<>() {
+            @Override
+            public void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis) {
+                replicationHistory.sample(arbiter, group, nowNanos);
+            }
+
+            @Override
+            public Boolean build(Arbiter arbiter, long nowNanos, long timestampMillis) {
+                replicationHistory.evictUnknown(arbiter);
+                return true;
+            }
+        };
     }
 
     /**
@@ -247,6 +275,13 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                                                 explained.context().masterInfo())
                                         .get(name))),
                         auditReader);
+    }
+
+    @Override
+    public CompletableFuture<GroupHistoryView> history(String name, boolean local) {
+        return runQuery(
+                local,
+                (arbiter, masterInfo, now, wallMillis) -> replicationHistory.view(arbiter, name, now, wallMillis));
     }
 
     @Override

@@ -3,6 +3,7 @@ package org.haarbiter.master.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
+import java.util.TreeMap;
 import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.StatusView;
@@ -55,7 +56,7 @@ class ProblemMetricsTest {
                 "db1:3306",
                 "north",
                 1,
-                new GroupSummary.Health(3, 3, 0L, List.of(), List.of()),
+                new GroupSummary.Health(3, 3, 0L, List.of(), List.of(), new TreeMap<>()),
                 "none",
                 List.of(),
                 List.of(),

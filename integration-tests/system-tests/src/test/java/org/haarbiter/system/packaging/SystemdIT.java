@@ -216,7 +216,7 @@ class SystemdIT {
                 .contains(fenceMessage + " of its agent's last watchdog ping, before its")
                 .contains("protection is weaker on ");
         assertThat(HactlRunner.capture(cluster, "why", TestCluster.GROUP).out())
-                .contains("agent lost: not lossless, but fenced in time: " + fenceMessage);
+                .contains("Not lossless, but fenced in time: " + fenceMessage);
 
         long stoppedAt = System.nanoTime();
         systemd.stop();
