@@ -1,69 +1,66 @@
 // @ts-check
 import {html, nothing} from './lit-html.js';
-import {atOnce, button} from './act.js';
-import {answer, picture} from './answers.js';
-import {dated} from './app.js';
+import {button, immediateButton, sitePlan} from './dialog.js';
+import {fleetStatus, poll} from './api.js';
+import {stalePrefix} from './page.js';
 import {links} from './share.js';
-import {MOST_ROWS, count, groupLink, leftOut, moment, sitePath, span, table, waiting} from './words.js';
+import {MAX_ROWS, count, groupLink, omittedRows, placeholder, problem, sitePath, table, timestamp, worstFirst} from './format.js';
 
 const STAGES = {'': '', evacuating: 'Evacuating', stopped: 'Evacuation stopped', failing_back: 'Failing back', failback_stopped: 'Failback stopped'};
-const MOST_NAMED = 3;
-
-/** Previews moving the groups of a site. @param {any} site @param {string} state the state of the groups to move */
-export function sitePlan(site, state) {
-  const all = site.groups.filter(move => move.state === state);
-  const [able, stay] = [all.filter(move => !move.problem), all.filter(move => move.problem)];
-  if (!all.length) return html`<p class="summary">No groups to move.</p>`;
-  const moved = new Set(able.map(move => move.group));
-  const before = (picture().data?.groups ?? []).filter(group => moved.has(group.name) && group.lastSuccessfulSwitch?.kind === 'switchover').map(group => group.lastSuccessfulSwitch.outage.totalMillis);
-  const first = able.filter(move => move.priority === able[0].priority);
-  return html`<ul class="plain plan">
-    <li><b>${count(able.length, 'group')} would move</b>${able.length ? ': ' : ''}${[...Map.groupBy(able, move => move.toSite)].map(([to, moves]) => `${moves.length} to ${to}`).join(', ')}</li>
-    ${before.length ? html`<li>Their last switchovers paused writes for ${span(Math.min(...before))} to ${span(Math.max(...before))} each.</li>` : nothing}
-    ${first.length < able.length ? html`<li>Priority ${first[0].priority} goes first: ${count(first.length, 'group')}.</li>` : nothing}
-    <li>${stay.length ? html`<b class="state degraded">▲ ${stay.length} blocked</b>: ${stay.slice(0, MOST_NAMED).map(move => `${move.group} (${move.problem})`).join(', ')}${stay.length > MOST_NAMED ? ', …' : ''}` : 'No group is blocked.'}</li></ul>`;
-}
 
 /** The number of groups with no reachable member in this site. @param {string} site */
-const silent = site => picture().data?.groups.filter(group => group.health.unreachableSites.includes(site)).length ?? 0;
+const unreachableGroups = site => fleetStatus().data?.groups.filter(group => group.health.unreachableSites.includes(site)).length ?? 0;
 
 /** The list of sites. */
 export function sites() {
-  const status = picture().data;
-  if (!status) return waiting(picture(), 'the sites');
-  if (!status.sites.length) return html`<h1>No site is known yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
-  const unwell = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
-  const ailing = site => status.groups.flatMap(group => group.health.unhealthySites).filter(name => name === site.name).length;
-  const unheard = status.sites.filter(site => silent(site.name)).map(site => site.name);
-  return html`<h1 class=${unheard.length ? 'degraded' : ''}>${dated()}${unheard.length ? `Members in ${unheard.join(' and ')} are unreachable` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} reachable`}</h1>
-    ${table('Sites', ['Site', '#Primaries', '#Members', '#Members unwell', '#Primaries with problems', '#Groups unreachable', 'State', 'Actions'], status.sites.map(site => [
-      html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, ailing(site), unwell(site.name), silent(site.name),
+  const status = fleetStatus().data;
+  if (!status) return placeholder(fleetStatus(), 'the sites');
+  if (!status.sites.length) return html`<h1>No sites yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
+  const troubledPrimaries = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
+  const unhealthyMembers = site => status.groups.flatMap(group => group.health.unhealthySites).filter(name => name === site.name).length;
+  const unreachable = status.sites.filter(site => unreachableGroups(site.name)).map(site => site.name);
+  return html`<h1 class=${unreachable.length ? 'degraded' : ''}>${stalePrefix()}${unreachable.length ? `Members in ${unreachable.join(' and ')} are unreachable` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} reachable`}</h1>
+    ${table('Sites', ['Site', '#Primaries', '#Members', '#Unhealthy members', '#Primaries with problems', '#Unreachable groups', 'State', 'Actions'], status.sites.map(site => [
+      html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, unhealthyMembers(site), troubledPrimaries(site.name), unreachableGroups(site.name),
       [site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', ') || '–',
       html`${button(site.paused ? 'resume' : 'pause', {site: site.name})}${button('evacuate', {site: site.name})}`]))}`;
 }
 
-/** One site: which groups would move, and which have moved. @param {string} name */
+/** The problems of the site's members, and of the groups whose primary is in the site. Those with the same code share one entry. @param {string} site */
+function siteProblems(site) {
+  const all = (fleetStatus().data?.groups ?? []).flatMap(group => group.problems
+    .filter(({subject}) => (group.health.problemSites[subject] ?? group.site) === site).map(item => ({...item, group: group.name}))).sort(worstFirst);
+  const causes = [...Map.groupBy(all, item => item.code).values()];
+  return all.length ? html`<h2>Problems by cause</h2><ul class="list causes">${causes.map(related => html`<li>${related.length === 1
+    ? html`${groupLink(related[0].group)} ${problem(related[0])}`
+    : html`<details><summary>${problem({...related[0], subject: `${count(related.length, 'problem')} in ${count(new Set(related.map(item => item.group)).size, 'group')}, such as ${related[0].subject}`})}</summary>
+      ${table(related[0].code, ['Group', 'Subject', '~Problem', '~Remedy'], related.slice(0, MAX_ROWS).map(item => [groupLink(item.group), item.subject, item.message, item.remedy]), true)}
+      ${omittedRows(related.length, 'hactl status')}</details>`}</li>`)}</ul>` : nothing;
+}
+
+/** One site: its problems, which groups would move, and which have moved. @param {string} name */
 export function site(name) {
-  const asked = answer(`/v1/sites/${encodeURIComponent(name)}`, 1_000);
-  if (!asked.data) return waiting(asked, name);
-  const {evacuation, pause, groups: moves} = asked.data;
-  const about = {site: name};
-  const stays = move => move.state !== 'moving' && move.problem;
-  const sorted = [...moves].sort((a, b) => Number(!stays(a)) - Number(!stays(b)) || a.priority - b.priority);
-  const having = state => moves.filter(move => move.state === state).length;
-  const left = having('left');
-  const back = evacuation?.stage.startsWith('fail');
-  const done = back ? moves.length - left : left;
-  const unheard = silent(name);
-  return html`<p class="crumbs"><a href="/console/sites">Sites</a> / ${name}</p>
-    <h1 class=${unheard ? 'degraded' : ''}>${dated()}${name} has ${count(moves.length - left, 'primary', 'primaries')} <small>${unheard ? `▲ ${count(unheard, 'group')} with no reachable member in this site` : ''}</small></h1>
-    ${pause ? html`<p class="summary">‖ Paused by ${pause.actor} since ${moment(pause.timestampMillis, 'day')}: ${pause.reason}</p>` : nothing}
-    ${evacuation ? html`<p class="summary">${!back && left === moves.length ? 'All its groups have left' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.actor} since ${moment(evacuation.timestampMillis, 'day')}: ${evacuation.reason}</p>
-      <p class="progress"><progress aria-label="Groups moved" max=${moves.length || 1} value=${done}></progress> ${done} of ${moves.length}, ${having('moving')} in progress</p>
-      <p class="soft">The operation continues if you leave this page.</p>` : html`<h2>An evacuation, if started now</h2>${sitePlan(asked.data, 'here')}`}
-    <p class="acts">${['evacuating', 'failing_back'].includes(evacuation?.stage) ? atOnce('stop-evacuation', about, 'stopped in the console') : button('evacuate', about)}
-      ${evacuation ? html`${button('failback', about)}${button('end-evacuation', about)}` : nothing}${button(pause ? 'resume' : 'pause', about)}${links(about)}</p>
+  const resource = poll(`/v1/sites/${encodeURIComponent(name)}`, 1_000);
+  if (!resource.data) return placeholder(resource, name);
+  const {evacuation, pause, groups: moves} = resource.data;
+  const subject = {site: name};
+  const isBlocked = move => move.state !== 'moving' && move.problem;
+  const sorted = [...moves].sort((a, b) => Number(!isBlocked(a)) - Number(!isBlocked(b)) || a.priority - b.priority);
+  const inState = state => moves.filter(move => move.state === state).length;
+  const left = inState('left');
+  const failingBack = evacuation?.stage.startsWith('fail');
+  const done = failingBack ? moves.length - left : left;
+  const unreachable = unreachableGroups(name);
+  return html`<p class="breadcrumbs"><a href="/console/sites">Sites</a> / ${name}</p>
+    <h1 class=${unreachable ? 'degraded' : ''}>${stalePrefix()}${name} has ${count(moves.length - left, 'primary', 'primaries')} <small>${unreachable ? `▲ ${count(unreachable, 'group')} with no reachable member in this site` : ''}</small></h1>
+    ${pause ? html`<p class="summary">‖ Paused by ${pause.actor} since ${timestamp(pause.timestampMillis, 'day')}: ${pause.reason}</p>` : nothing}
+    ${siteProblems(name)}
+    ${evacuation ? html`<p class="summary">${!failingBack && left === moves.length ? 'All groups have been evacuated' : STAGES[evacuation.stage] ?? evacuation.stage}, by ${evacuation.actor} since ${timestamp(evacuation.timestampMillis, 'day')}: ${evacuation.reason}</p>
+      <p class="progress"><progress aria-label="Groups moved" max=${moves.length || 1} value=${done}></progress> ${done} of ${moves.length}, ${inState('moving')} in progress</p>
+      <p class="muted">The operation continues if you leave this page.</p>` : html`<h2>Evacuation preview</h2>${sitePlan(resource.data, 'here')}`}
+    <p class="actions">${['evacuating', 'failing_back'].includes(evacuation?.stage) ? immediateButton('stop-evacuation', subject, 'stopped in the console') : button('evacuate', subject)}
+      ${evacuation ? html`${button('failback', subject)}${button('end-evacuation', subject)}` : nothing}${button(pause ? 'resume' : 'pause', subject)}${links(subject)}</p>
     ${moves.length ? table('Groups', ['Group', '#Priority', 'Primary', 'State', 'Target', '~Blocked by'],
-      sorted.slice(0, MOST_ROWS).map(move => [groupLink(move.group), move.priority, move.primary, move.state, move.to ? `${move.to}, ${move.toSite}` : '–', move.problem])) : nothing}
-    ${leftOut(moves.length, 'filter the fleet by this site')}`;
+      sorted.slice(0, MAX_ROWS).map(move => [groupLink(move.group), move.priority, move.primary, move.state, move.to ? `${move.to}, ${move.toSite}` : '–', move.problem])) : nothing}
+    ${omittedRows(moves.length, 'filter the fleet by this site')}`;
 }

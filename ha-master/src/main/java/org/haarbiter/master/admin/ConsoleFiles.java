@@ -21,25 +21,27 @@ final class ConsoleFiles {
     private static final String INDEX_PAGE = "index.html";
     private static final String LIBRARY = "lit-html.js";
 
-    private static final List<String> FILE_NAMES = List.of(
+    static final List<String> FILE_NAMES = List.of(
             INDEX_PAGE,
             "style.css",
             "icon.svg",
+            "api.js",
             "app.js",
-            "act.js",
-            "answers.js",
-            "words.js",
-            "fleet.js",
-            "group.js",
-            "switches.js",
-            "names.js",
+            "charts.js",
+            "commands.js",
+            "dialog.js",
+            "dns.js",
             "endpoints.js",
+            "fleet.js",
+            "format.js",
+            "group.js",
             "masters.js",
-            "switch.js",
-            "acts.js",
-            "share.js",
+            "page.js",
             "reports.js",
-            "sites.js");
+            "share.js",
+            "sites.js",
+            "switch.js",
+            "switches.js");
 
     /** The content types, by file name extension. */
     private static final Map<String, String> CONTENT_TYPES = Map.of(

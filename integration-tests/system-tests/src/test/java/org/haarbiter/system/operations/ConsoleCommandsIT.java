@@ -70,7 +70,7 @@ class ConsoleCommandsIT {
             startGroup("old", 2, masters, ca, workDir);
             browser.openWhenReady(ADDRESS + "/console/");
             logIn(AccessRole.ADMIN);
-            browser.await("h1", "All 2 groups take writes");
+            browser.await("h1", "All 2 groups accept writes");
             assertThat(browser.consoleErrors()).allMatch(message -> message.contains("401"));
             runAdminSetupCommands(web.getLocalPort());
             logIn(AccessRole.OPERATOR);
@@ -82,7 +82,7 @@ class ConsoleCommandsIT {
                     .as("the browser's console")
                     .allMatch(message -> message.matches(".*/v1/masters/m. .* 404 .*"));
             List<?> offeredCommands = (List<?>) Objects.requireNonNull(
-                    browser.run("return import('/console/acts.js').then(all => Object.keys(all.ACTS))"));
+                    browser.run("return import('/console/commands.js').then(all => Object.keys(all.COMMANDS))"));
             assertThat(executedCommands)
                     .containsExactlyInAnyOrderElementsOf(
                             offeredCommands.stream().map(String::valueOf).toList());
@@ -201,11 +201,11 @@ class ConsoleCommandsIT {
     private void verifyCommandsAboveRoleAreDisabledAndDenied(AccessRole role) {
         for (String path : List.of(GROUP_PAGE, "/sites/north", "/dns", "/endpoints", "/masters", "/")) {
             navigate(path);
-            browser.await("buttons", () -> !browser.text("[data-act]").isEmpty());
+            browser.await("buttons", () -> !browser.text("[data-command]").isEmpty());
             List<?> buttons = (List<?>)
                     Objects.requireNonNull(
                             browser.run(
-                                    "return [...document.querySelectorAll('[data-act]')].map(each => [each.dataset.act, each.disabled, each.textContent])"));
+                                    "return [...document.querySelectorAll('[data-command]')].map(each => [each.dataset.command, each.disabled, each.textContent])"));
             for (Object element : buttons) {
                 List<?> button = (List<?>) element;
                 AccessRole requiredRole =
@@ -214,16 +214,16 @@ class ConsoleCommandsIT {
                     assertThat(button.get(1))
                             .as("%s is grey for %s", button, role)
                             .isEqualTo(true);
-                    assertThat(String.valueOf(button.get(2))).contains("needs " + requiredRole.label());
+                    assertThat(String.valueOf(button.get(2))).contains("requires " + requiredRole.label());
                 } else {
-                    assertThat(String.valueOf(button.get(2))).doesNotContain("needs");
+                    assertThat(String.valueOf(button.get(2))).doesNotContain("requires");
                 }
             }
         }
         AccessRole.byCommand().forEach((action, requiredRole) -> {
             if (requiredRole.compareTo(role) > 0) {
                 assertThat(browser.run(
-                                "return import('/console/answers.js').then(its => its.request('/v1/commands', {command: arguments[0]})).then(answer => answer.status)",
+                                "return import('/console/api.js').then(its => its.request('/v1/commands', {command: arguments[0]})).then(answer => answer.status)",
                                 action))
                         .as("%s as %s", action, role)
                         .isEqualTo(403L);
@@ -233,17 +233,19 @@ class ConsoleCommandsIT {
 
     private void runGroupCommands() {
         navigate(GROUP_PAGE);
+        browser.await(".chart", "now");
+        browser.await("[aria-label=Guarantees]", "Primary fails\tyes\tnothing");
         browser.assertUsable("a group");
-        assertThat(browser.run("return document.querySelector('a.out').href")).isEqualTo("https://wiki.test/orders");
+        assertThat(browser.run("return document.querySelector('a.external').href")).isEqualTo("https://wiki.test/orders");
         runCommand("pause", "");
         runCommand("resume", "");
         runCommand("switchover", "", "at", "");
-        browser.click("[data-act=cancel-switchover]");
+        browser.click("[data-command=cancel-switchover]");
         confirm("cancel-switchover");
         runCommand("start-downtime", "orders-west");
         runCommand("end-downtime", "orders-west");
         runCommand("fence", "orders-west");
-        browser.await("main td", "fenced");
+        browser.await("[aria-label=Members] td", "fenced");
         runCommand("rebuild", "orders-west");
         runCommand("unfence", "orders-west");
         awaitHealthy();
@@ -259,12 +261,12 @@ class ConsoleCommandsIT {
     }
 
     private void verifyConcurrentSwitchInvalidatesDialog() {
-        browser.click("[data-act=failover]");
+        browser.click("[data-command=failover]");
         browser.type("#reason", "it hangs");
-        browser.await(".dialog", "Would be lost");
-        assertThat(browser.isEnabled(".go")).as("before the name is typed").isFalse();
+        browser.await(".dialog", "Data loss");
+        assertThat(browser.isEnabled(".submit")).as("before the name is typed").isFalse();
         browser.type("#typed", "orders");
-        browser.await("the button", () -> browser.isEnabled(".go"));
+        browser.await("the button", () -> browser.isEnabled(".submit"));
         browser.assertUsable("a dialog");
         assertThat(submitViaApi("{command: 'fence', group: 'orders', member: 'orders-west', expectedEpoch: 2}"))
                 .contains("the plan was made at epoch 2");
@@ -272,7 +274,7 @@ class ConsoleCommandsIT {
                 "another's switch",
                 () -> submitViaApi("{command: 'switchover', group: 'orders'}").contains("started"));
         browser.await(".dialog", "The group has switched since you opened this");
-        assertThat(browser.isEnabled(".go")).isFalse();
+        assertThat(browser.isEnabled(".submit")).isFalse();
         browser.press(Keys.ESCAPE);
         awaitHealthy();
     }
@@ -281,21 +283,21 @@ class ConsoleCommandsIT {
     private String submitViaApi(String commandJson) {
         return String.valueOf(browser.run("""
         const act = {...%s, actor: 'another', reason: 'meanwhile'};
-        return import('/console/answers.js').then(async its => {
+        return import('/console/api.js').then(async its => {
           const plan = await (await its.request('/v1/plans', act)).json();
           return plan.accepted ? (await (await its.request('/v1/commands', act)).json()).message : plan.message;
         })""".formatted(commandJson)));
     }
 
     private void verifyDataLossConfirmationIsDelayed() {
-        browser.click("[data-act=failover]");
-        browser.await(".loss", "lacked 0 transactions");
+        browser.click("[data-command=failover]");
+        browser.await(".loss", "was missing 0 transactions");
         long start = System.nanoTime();
         browser.click("#loss");
         browser.await(".terminal", "--accept-data-loss");
         browser.type("#reason", "a test");
         browser.type("#typed", "orders");
-        browser.await("the button", () -> browser.isEnabled(".go"));
+        browser.await("the button", () -> browser.isEnabled(".submit"));
         assertThat(System.nanoTime() - start).isGreaterThanOrEqualTo(3_000_000_000L);
         confirm("failover");
         browser.await("h1", "epoch 5");
@@ -303,7 +305,7 @@ class ConsoleCommandsIT {
     }
 
     private void verifyKilledPrimaryIsReported() {
-        String primary = browser.text("tr:has(td:nth-child(3)):not(:has(.more)) td:first-child")
+        String primary = browser.text("tr:has(td:nth-child(3)):not(:has(.menu)) td:first-child")
                 .lines()
                 .findFirst()
                 .orElseThrow()
@@ -313,9 +315,9 @@ class ConsoleCommandsIT {
         server(primary).restart();
         awaitHealthy();
         navigate("/drills");
-        browser.await("main td", "a drill");
+        browser.await("main tr", "\tdrill\t");
         navigate(GROUP_PAGE);
-        String newPrimary = browser.text("tr:has(td:nth-child(3)):not(:has(.more)) td:first-child")
+        String newPrimary = browser.text("tr:has(td:nth-child(3)):not(:has(.menu)) td:first-child")
                 .lines()
                 .findFirst()
                 .orElseThrow()
@@ -332,7 +334,7 @@ class ConsoleCommandsIT {
         assertThat(browser.printedPageCount()).as("sheets of paper").isEqualTo(1);
         browser.run("navigator.clipboard.writeText = () => Promise.reject(new Error('as without HTTPS'))");
         assertThat(copyText("Copy as Markdown"))
-                .contains("**orders, switch 7**", "- Seen of " + newPrimary, "| switch-completed |");
+                .contains("**orders, switch 7**", "- State of " + newPrimary, "| switch-completed |");
         assertThat(copyText("Copy link")).isEqualTo(ADDRESS + "/console/groups/orders/switches/7");
         navigate(GROUP_PAGE);
         awaitHealthy();
@@ -340,25 +342,25 @@ class ConsoleCommandsIT {
 
     private String copyText(String button) {
         browser.click(By.xpath("//button[.='" + button + "']"));
-        browser.await(".by-hand", "Ctrl-C");
-        String text = String.valueOf(browser.run("return document.querySelector('.by-hand textarea').value"));
-        browser.click(".by-hand button");
-        browser.await("it to close", () -> browser.text(".by-hand").isEmpty());
+        browser.await(".manual-copy", "Ctrl-C");
+        String text = String.valueOf(browser.run("return document.querySelector('.manual-copy textarea').value"));
+        browser.click(".manual-copy button");
+        browser.await("it to close", () -> browser.text(".manual-copy").isEmpty());
         return text;
     }
 
     private void runSiteAndDnsCommands() {
         navigate("/sites/north");
         runCommand("evacuate", "");
-        browser.await("main", "All its groups have left");
+        browser.await("main", "All groups have been evacuated");
         browser.assertUsable("a site");
-        browser.click("[data-act=stop-evacuation]");
+        browser.click("[data-command=stop-evacuation]");
         awaitCompletion("stop-evacuation");
         runCommand("failback", "");
         browser.await(
-                "the groups' return", () -> browser.text("[data-act=failback]").isEmpty());
+                "the groups' return", () -> browser.text("[data-command=failback]").isEmpty());
         runCommand("evacuate", "");
-        browser.await("main", "All its groups have left");
+        browser.await("main", "All groups have been evacuated");
         runCommand("end-evacuation", "");
         navigate("/dns");
         runCommand("repair-dns", "");
@@ -386,18 +388,18 @@ class ConsoleCommandsIT {
         browser.await(".topology", ":3307");
         awaitHealthy();
         server("old-north").kill();
-        browser.await("main td", "out-of-sync");
+        browser.await("[aria-label=Members] td", "out-of-sync");
         Objects.requireNonNull(agents.remove("old-north")).close();
         runCommand("remove-member", "old-north");
         List.of("old-south", "old-west")
                 .forEach(name -> Objects.requireNonNull(agents.remove(name)).close());
         runCommand("delete-group", "");
-        browser.await("h1", "old was forgotten");
+        browser.await("h1", "old was deleted");
         assertThat(browser.consoleErrors()).allMatch(message -> message.matches(".* 40[134] .*"));
         navigate("/masters");
         String follower = browser.text("h1").startsWith("m1") ? "m2" : "m1";
         runCommand("transfer-leader", follower);
-        browser.await("h1", follower + " leads");
+        browser.await("h1", follower + " is the leader");
         String other = follower.equals("m1") ? "m2" : "m1";
         runCommand("remove-master", other);
         browser.await("two masters", () -> !browser.text(".masters").contains(other));
@@ -425,7 +427,7 @@ class ConsoleCommandsIT {
     }
 
     private void awaitHealthy() {
-        browser.await("h1", " is well");
+        browser.await("h1", "healthy");
     }
 
     /**
@@ -439,12 +441,12 @@ class ConsoleCommandsIT {
         browser.await(
                 "the button of " + action,
                 () -> Boolean.TRUE.equals(browser.run(
-                        "document.querySelectorAll('.more').forEach(each => each.open = true); return !!document.querySelector(`[data-act=${arguments[0]}]`)",
+                        "document.querySelectorAll('.menu').forEach(each => each.open = true); return !!document.querySelector(`[data-command=${arguments[0]}]`)",
                         action)));
-        browser.click(By.xpath(rowXpath + "//button[@data-act='" + action + "']"));
+        browser.click(By.xpath(rowXpath + "//button[@data-command='" + action + "']"));
         for (int i = 0; i < fields.length; i += 2) {
             if (fields[i].equals("at")) {
-                browser.await(".dialog", "When, in UTC");
+                browser.await(".dialog", "Start time in UTC");
                 // What keys make a date depends on the browser's language.
                 browser.run(
                         "const at = document.getElementById('at'); at.value = new Date(Date.now() + 864e5).toISOString().slice(0, 16); at.dispatchEvent(new Event('input'))");
@@ -463,9 +465,9 @@ class ConsoleCommandsIT {
             if (!name.isEmpty() && !name.equals(browser.run("return document.getElementById('typed').value"))) {
                 browser.type("#typed", name);
             }
-            return browser.isEnabled(".go");
+            return browser.isEnabled(".submit");
         });
-        browser.click(".go");
+        browser.click(".submit");
         awaitCompletion(action);
     }
 
@@ -473,7 +475,7 @@ class ConsoleCommandsIT {
         browser.await(
                 "the answer to " + action,
                 () -> !browser.text(".dialog .summary[role=status]").isEmpty());
-        assertThat(browser.text(".dialog .done"))
+        assertThat(browser.text(".dialog .accepted"))
                 .as("%s: %s", action, browser.text(".dialog"))
                 .isNotEmpty();
         browser.press(Keys.ESCAPE);

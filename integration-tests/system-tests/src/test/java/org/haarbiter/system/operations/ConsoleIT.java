@@ -45,18 +45,19 @@ class ConsoleIT {
             try (Browser browser = new Browser("MAP " + FOREIGN_HOST + " " + consoleAddress.host())) {
                 verifyDnsRebindingIsRejected(browser, consoleAddress);
                 browser.open("http://" + consoleAddress + "/console/");
-                browser.await("h1", TestCluster.GROUP + " is well");
+                browser.await("h1", TestCluster.GROUP + " accepts writes \u00b7 healthy");
                 assertThat(
                                 (Long)
                                         browser.run(
                                                 "return performance.getEntries().filter(each => each.name.includes('/console/')).reduce((sum, each) => sum + (each.transferSize ?? 0), 0)"))
                         .as("bytes of the whole program")
-                        .isBetween(1L, 60_000L);
+                        .isBetween(1L, 65_000L);
                 // Now: a browser that starts can take so much of the machine that another master leads.
                 cluster.masters().transferLeadership(leader, TIMEOUT);
                 browser.await(".masters .leader", leader);
+                verifyFormats(browser);
                 browser.press("g", "f");
-                browser.await("h1", "The group takes writes");
+                browser.await("h1", "The group accepts writes");
 
                 DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
                 primary.kill9();
@@ -72,31 +73,38 @@ class ConsoleIT {
                 primary.start();
                 primary.awaitReady(TIMEOUT);
                 cluster.recover(TIMEOUT);
-                browser.await("h1", " is well");
-                browser.click("[data-act=switchover]");
+                browser.await("h1", "healthy");
+                browser.click("[data-command=switchover]");
                 browser.await(".dialog", "switchover of group '" + TestCluster.GROUP + "'");
                 browser.type("#reason", "a test of the console");
-                browser.click(".go");
-                browser.click(By.linkText("See how it goes"));
+                browser.click(".submit");
+                browser.click(By.linkText("View progress"));
                 browser.await("h1", "switchover, completed");
                 browser.await("main", "without writes (write pause)");
-                browser.await("main", "Clients still wrote while the candidate caught up");
+                browser.await("main", "Writes continued while the candidate caught up");
                 assertThat(HactlRunner.capture(cluster, "log").out()).contains("a test of the console");
                 Browser.VIEWS.forEach(browser::openView);
                 assertThat(browser.consoleErrors()).as("the browser's console").isEmpty();
 
                 cluster.masters().transferLeadership(leader, TIMEOUT);
+                long leaderKilledMillis = System.currentTimeMillis();
                 cluster.master(leader).kill9();
                 browser.await(".masters .unreachable", leader);
                 browser.await(".masters .leader", "\u2605 m");
-                browser.await(".band", " leads since ");
+                browser.await(".banner", " has been the leader since ");
                 browser.await(".age", "live");
+                assertThat((Long) browser.run(
+                                "return fetch(`/v1/groups/${arguments[0]}/history?local=true`).then(response => response.json())"
+                                        + ".then(history => history.samples.find(sample => sample.lagMillis != null).timestampMillis)",
+                                TestCluster.GROUP))
+                        .as("the first lag sample of a master that was a follower")
+                        .isLessThan(leaderKilledMillis);
                 cluster.master(followers.get(1)).kill9();
-                browser.await(".band", "There is no quorum: bring back m1 or m3");
-                assertThat(browser.isEnabled("[data-act=pause]")).isFalse();
+                browser.await(".banner", "There is no quorum: restart m1 or m3");
+                assertThat(browser.isEnabled("[data-command=pause]")).isFalse();
                 cluster.master(followers.get(0)).kill9();
-                browser.await(".band", "hasn't answered for ");
-                browser.await("h1", "the group took ");
+                browser.await(".banner", "has not responded for ");
+                browser.await("h1", "the group accepted ");
                 browser.assertUsable("an old page");
             }
         }
@@ -114,20 +122,40 @@ class ConsoleIT {
         assertThat(HactlRunner.capture(cluster, "pause", TestCluster.GROUP, "--reason", "a test")
                         .exitCode())
                 .isZero();
-        browser.await("h1", "has a problem, and is paused");
-        browser.await(".problems li:has([data-act=resume])", "FAILOVER_PAUSED");
+        browser.await("h1", "\u00b7 paused");
+        browser.await(".problems li:has([data-command=resume])", "FAILOVER_PAUSED");
         assertThat(HactlRunner.capture(cluster, "resume", TestCluster.GROUP, "--reason", "a test")
                         .exitCode())
                 .isZero();
         browser.openView("Sites");
         browser.await(
-                "one unwell member in all sites",
-                () -> cells(browser, "Sites", "Members unwell", "").stream()
+                "one unhealthy member in all sites",
+                () -> cells(browser, "Sites", "Unhealthy members", "").stream()
                                 .mapToInt(Integer::parseInt)
                                 .sum()
                         == 1);
-        browser.run("history.back()");
-        browser.await("main", "What it could bear");
+        browser.click(By.linkText(cluster.servers().siteOf(cluster.database(deadMember))));
+        browser.await(".causes", "SERVER_DOWN " + deadMember);
+        browser.run("history.go(-2)");
+        browser.await("[aria-label=Guarantees] tr:has(.degraded)", "Primary's agent fails");
+        browser.await("the lag chart", () -> browser.text(".chart").contains("60 min"));
+        browser.await(".position", "\u2026");
+    }
+
+    private static void verifyFormats(Browser browser) {
+        assertThat(browser.run("""
+        return import('/console/format.js').then(({duration}) =>
+          [null, 999, 1_000, 1_540, 59_990, 125_000, 3_599_900, 12_000_000, 349_200_000].map(duration).join('|'))"""))
+                .isEqualTo("\u2013|999 ms|1 s|1.5 s|1 min|2 min 5 s|1 h|3 h 20 min|4 d 1 h");
+        assertThat(browser.run("""
+        return Promise.all([import('/console/charts.js'), import('/console/lit-html.js')]).then(([{chart}, {render}]) => {
+          const samples = [0, 10, 20, 30, 50].map(second => ({timestampMillis: second * 1_000, lagMillis: second === 20 ? null : 5}));
+          const element = document.createElement('div');
+          render(chart('Lag', {fromMillis: 0, toMillis: 3_600_000, stepMillis: 10_000, samples}, 'lagMillis'), element);
+          return element.querySelector('.series').getAttribute('d').split('M').length - 1;
+        })"""))
+                .as("the segments of a chart with two gaps")
+                .isEqualTo(3L);
     }
 
     /** A column of a table, of the rows that begin so. */
@@ -156,13 +184,13 @@ class ConsoleIT {
                 processes.put("m" + i, masters.start(i, "timing: {profile: normal}\n"));
             }
             browser.openWhenReady("http://localhost:" + LoopbackMasters.ADMIN_PORT + "/console/masters");
-            browser.await("main", "1 more may be lost");
+            browser.await("main", "tolerates 1 more master failure");
             String server = String.valueOf(
                     browser.run(
                             "window.stays = true; return fetch('/v1/masters?local=true').then(answer => answer.json()).then(its => its.respondingMaster)"));
             Objects.requireNonNull(processes.get(server)).kill9();
             browser.await(".masters .unreachable", server);
-            browser.await("h1", " leads");
+            browser.await("h1", " is the leader");
             browser.await(".age", "live");
             assertThat(browser.run("return window.stays")).as("the same page").isEqualTo(true);
         }

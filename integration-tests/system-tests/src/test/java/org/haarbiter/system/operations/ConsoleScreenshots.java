@@ -69,7 +69,7 @@ class ConsoleScreenshots {
             }
             fleet.start();
             browser.openView("Fleet");
-            browser.await(".counts", groups + (groups == 1 ? " is well" : " are well"));
+            browser.await(".counts", groups + (groups == 1 ? " is healthy" : " are healthy"));
             if (groups > 1) {
                 measure(browser, groups);
             }
@@ -78,19 +78,19 @@ class ConsoleScreenshots {
             browser.await(".counts", "problem");
             screenshot(browser, groups + "-burning-at-first");
             browser.await(".switches", "no heartbeat");
-            browser.await("h1", groups == 1 ? "The group takes" : "All " + groups);
+            browser.await("h1", groups == 1 ? "The group accepts" : "All " + groups);
             captureViews(browser, groups + "-burning");
             browser.click(".switches a");
             browser.await("main", "Timeline");
             screenshot(browser, groups + "-switch");
-            browser.click(".crumbs a");
-            browser.await("main", "What it could bear");
+            browser.click(".breadcrumbs a");
+            browser.await("main", "Guarantees");
             screenshot(browser, groups + "-group");
-            browser.click("[data-act=failover]");
-            browser.await(".dialog", "lacked");
-            screenshot(browser, groups + "-act");
+            browser.click("[data-command=failover]");
+            browser.await(".dialog", "was missing");
+            screenshot(browser, groups + "-dialog");
             browser.open(CONSOLE + "sites/north");
-            browser.await("main", "An evacuation");
+            browser.await("main", "Evacuation preview");
             screenshot(browser, groups + "-site");
         }
     }

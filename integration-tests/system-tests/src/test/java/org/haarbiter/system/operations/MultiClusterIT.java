@@ -190,7 +190,7 @@ class MultiClusterIT {
     private void verifyOtherConsoleShowsGroup() throws Exception {
         try (Browser browser = new Browser()) {
             browser.open("http://" + EAST_ADMIN + "/console/");
-            browser.await("h1", "The group takes writes");
+            browser.await("h1", "The group accepts writes");
             browser.await(".clusters", "1 group, leader m1");
             browser.assertUsable("the fleet of two clusters");
             browser.click(".row a");
