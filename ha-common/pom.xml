@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <parent><groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>0.1.0</version></parent>
   <artifactId>ha-common</artifactId>
-  <name>HA Arbiter: words, wire, link, settings</name>
+  <name>HA Arbiter: shared model, protocol, transport and settings</name>
 
   <dependencies>
     <dependency><groupId>com.google.protobuf</groupId><artifactId>protobuf-java</artifactId></dependency>
@@ -32,7 +32,7 @@
     <plugins>
       <plugin><groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId></plugin>
       <plugin>
-        <!-- org.haarbiter.common.scenario, for the text scenarios of the cores. -->
+        <!-- org.haarbiter.common.scenario, for the scenario tests of the master and the agent. -->
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
         <executions>
           <execution><goals><goal>test-jar</goal></goals></execution>

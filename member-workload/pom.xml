@@ -5,7 +5,7 @@
   <modelVersion>4.0.0</modelVersion>
   <parent><groupId>org.haarbiter</groupId><artifactId>ha-arbiter</artifactId><version>0.1.0</version></parent>
   <artifactId>member-workload</artifactId>
-  <name>HA Arbiter: the member data path, a reference workload</name>
+  <name>HA Arbiter: member service (reference workload)</name>
 
   <properties>
     <package.component>member</package.component>

@@ -1,4 +1,4 @@
--- Of one shard. Each statement may run again. The comment of the first table says which keys the shard has.
+-- The schema of one shard. Every statement is idempotent. The member table's comment records the shard's buckets.
 CREATE DATABASE IF NOT EXISTS {schema} CHARACTER SET utf8mb4 COLLATE utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS {schema}.member (
   member_id BIGINT NOT NULL PRIMARY KEY,
@@ -6,7 +6,7 @@ CREATE TABLE IF NOT EXISTS {schema}.member (
   token VARCHAR(100) NOT NULL,
   updated_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3),
   KEY (updated_at)) COMMENT '{buckets}';
--- Members that have changed, until the stream or a copy has heard of it.
+-- Transactional outbox: changed members that have not yet been delivered to a sink (the stream or a derived store).
 CREATE TABLE IF NOT EXISTS {schema}.outbox (
   sink VARCHAR(80) NOT NULL,
   member_id BIGINT NOT NULL,
@@ -14,7 +14,7 @@ CREATE TABLE IF NOT EXISTS {schema}.outbox (
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (sink, member_id),
   KEY (sink, at));
--- The decision: what a member has, an account of a platform each.
+-- The source of truth for bindings. A member has at most one account per platform.
 CREATE TABLE IF NOT EXISTS {schema}.binding (
   member_id BIGINT NOT NULL,
   platform VARCHAR(20) NOT NULL,
@@ -22,13 +22,14 @@ CREATE TABLE IF NOT EXISTS {schema}.binding (
   token VARCHAR(100) NOT NULL UNIQUE,
   bound_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (member_id, platform));
--- Tokens that were used up: 1 it has bound an account, 0 it never will, 2 what it had bound was unbound, 3 it has taken one away.
+-- Used idempotency keys. outcome: 0 invalidated, 1 bound an account, 2 bound an account that was later unbound,
+-- 3 unbind request.
 CREATE TABLE IF NOT EXISTS {schema}.attempt (
   token VARCHAR(100) NOT NULL PRIMARY KEY,
   outcome TINYINT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   KEY (at));
--- What members gave up, until the accounts' shards have heard of it.
+-- Unbound accounts whose owner row, in the account's shard, has not been deleted yet.
 CREATE TABLE IF NOT EXISTS {schema}.pending_release (
   token VARCHAR(100) NOT NULL PRIMARY KEY,
   member_id BIGINT NOT NULL,
@@ -37,7 +38,7 @@ CREATE TABLE IF NOT EXISTS {schema}.pending_release (
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   KEY (member_id),
   KEY (at));
--- Which member has an account, or has reserved it (settled 0). An audit locks one that two members have (settled 2).
+-- The member that owns each account. settled: 0 reserved, 1 confirmed, 2 locked by an audit (bound to two members).
 CREATE TABLE IF NOT EXISTS {schema}.owner (
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
@@ -47,7 +48,7 @@ CREATE TABLE IF NOT EXISTS {schema}.owner (
   reserved_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account),
   KEY (settled, reserved_at));
--- Members that have given an account up, for 30 days: an audit reports accounts that often change hands.
+-- Members that unbound an account in the last 30 days. The audit reports accounts that are rebound frequently.
 CREATE TABLE IF NOT EXISTS {schema}.former_member (
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
@@ -55,7 +56,7 @@ CREATE TABLE IF NOT EXISTS {schema}.former_member (
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account, member_id),
   KEY (at));
--- What audits have found; only the first shard's is used.
+-- Audit findings. Only the table in the first shard is used.
 CREATE TABLE IF NOT EXISTS {schema}.finding (
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
@@ -65,7 +66,7 @@ CREATE TABLE IF NOT EXISTS {schema}.finding (
   reason MEDIUMTEXT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account, member_id, kind));
--- Jobs that one instance of the service does for all, and who does them now.
+-- Scheduled jobs that run on one service instance at a time, and the instance that is running each.
 CREATE TABLE IF NOT EXISTS {schema}.job (
   task_name VARCHAR(100) NOT NULL,
   task_instance VARCHAR(100) NOT NULL,

@@ -370,7 +370,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         try {
             if (boostCount == 0) {
                 nicenessBefore = Niceness.ofThread(pid);
-                Niceness.setThread(pid, Math.min(nicenessBefore, Niceness.aheadOfCaller()));
+                Niceness.setThread(pid, Math.min(nicenessBefore, Niceness.boostedFromCaller()));
             }
             boostCount++;
             return this::restorePriority;

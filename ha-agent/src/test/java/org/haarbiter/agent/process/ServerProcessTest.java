@@ -113,7 +113,7 @@ class ServerProcessTest {
             int child = Integer.parseInt(parent.inputReader().readLine());
             first.run();
             assertThat(List.of(Niceness.ofThread(pid), Niceness.ofThread(child)))
-                    .containsOnly(Niceness.aheadOfCaller());
+                    .containsOnly(Niceness.boostedFromCaller());
             second.run();
             assertThat(List.of(Niceness.ofThread(pid), Niceness.ofThread(child)))
                     .containsOnly(before);

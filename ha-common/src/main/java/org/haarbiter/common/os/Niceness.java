@@ -72,7 +72,7 @@ public final class Niceness {
     }
 
     /** The niceness that gives three times the caller's share of a busy CPU, limited to the minimum niceness. */
-    public static int aheadOfCaller() throws IOException {
+    public static int boostedFromCaller() throws IOException {
         return Math.max(ofThread(0) - NICE_STEP, MIN_NICE);
     }
 

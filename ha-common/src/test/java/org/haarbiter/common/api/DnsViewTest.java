@@ -26,7 +26,7 @@ class DnsViewTest {
     }
 
     @Test
-    void zoneHeldByTheMastersIsNeverShared() {
+    void embeddedZoneIsNeverShared() {
         assertThat(List.of(
                         view("db.test.", DnsView.Provider.Kind.EMBEDDED, "", ""),
                         view("db.test.", DnsView.Provider.Kind.ZONE_FILE, "", "")))

@@ -97,7 +97,7 @@ public final class Fuzz {
             }
         }
         System.out.printf(
-                "fuzz %s: %,d inputs, %,d accepted, %,d ways to refuse, %.1f s, seed %d%n",
+                "fuzz %s: %,d inputs, %,d accepted, %,d distinct errors, %.1f s, seed %d%n",
                 name, inputs, accepted, outcomes.size(), (System.nanoTime() - startNanos) / 1e9, seed);
         assertThat(accepted).as("some inputs are right").isPositive();
     }
@@ -105,7 +105,7 @@ public final class Fuzz {
     /** What the last input took too much of; null where it didn't. */
     private @Nullable String exceededBudget(byte[] input) {
         return cpuNanos > MAX_NANOS
-                ? cpuNanos / 1_000_000 + " ms of processor time"
+                ? cpuNanos / 1_000_000 + " ms of CPU time"
                 : allocatedBytes > maxBytes + 100L * input.length ? allocatedBytes + " bytes of memory" : null;
     }
 

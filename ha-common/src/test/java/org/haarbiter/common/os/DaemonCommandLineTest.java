@@ -55,7 +55,7 @@ class DaemonCommandLineTest {
             restore --config a --force b | unknown option '--force' (must be --config FILE or --dry-run)
             restore --config a b c       | unexpected argument 'c'
             """)
-    void usageErrorNamesTheMistakeAndTheRemedy(String line, String message) {
+    void usageErrorNamesCauseAndRemedy(String line, String message) {
         assertThat(parse(line)).isEqualTo(new Exit(2, "daemon: " + message + ". Run 'daemon --help' for usage.\n"));
     }
 }

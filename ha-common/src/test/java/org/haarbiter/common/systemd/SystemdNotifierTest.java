@@ -67,11 +67,11 @@ class SystemdNotifierTest {
         try (SystemdNotifier notifier =
                 SystemdNotifier.of(Map.of("NOTIFY_SOCKET", name, "WATCHDOG_USEC", "400000"), PID)) {
             notifier.notifyReady();
-            notifier.notifyStatus("well");
+            notifier.notifyStatus("healthy");
             notifier.keepAlive(0);
             try (NotifyListener listener = new NotifyListener(name)) {
                 notifier.keepAlive(1);
-                assertThat(listener.next(TIMEOUT)).containsExactly("READY=1", "STATUS=well", "WATCHDOG=1");
+                assertThat(listener.next(TIMEOUT)).containsExactly("READY=1", "STATUS=healthy", "WATCHDOG=1");
             }
         }
     }

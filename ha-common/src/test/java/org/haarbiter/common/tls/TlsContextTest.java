@@ -64,7 +64,7 @@ class TlsContextTest {
         masterFiles = ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
         agentFiles = ca.issue("agent", "RSA", "dns:agent-1.example.org,uri:ha-arbiter://eu/agent/g/m");
         otherHostFiles = ca.issue("elsewhere", "Ed25519", "dns:elsewhere.example.org,uri:ha-arbiter://eu/master/m2");
-        untrustedFiles = new TestCa(directory, "theirs").issue("stranger", "EC", "ip:" + HOST);
+        untrustedFiles = new TestCa(directory, "theirs").issue("untrusted", "EC", "ip:" + HOST);
     }
 
     @AfterEach
@@ -269,7 +269,7 @@ class TlsContextTest {
     void reportsWeakSettings() throws Exception {
         TestCa ca = new TestCa(directory, "weak");
         TlsSettings files = ca.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m");
-        Path revoked = Files.createFile(directory.resolve("nobody"));
+        Path revoked = Files.createFile(directory.resolve("none-revoked"));
         assertThat(TlsContext.load(files).weaknesses())
                 .as("an agent")
                 .extracting(Problem::remedy)
@@ -297,10 +297,10 @@ class TlsContextTest {
 
     @Test
     void revocationClosesOpenConnectionsAndRejectsNewOnes() throws Exception {
-        TestCa ca = new TestCa(directory, "refusing");
+        TestCa ca = new TestCa(directory, "revoking");
         TlsSettings masterSettings = ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
         TlsSettings stolen = ca.issue("stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m");
-        Path revoked = Files.writeString(directory.resolve("revoked-serials"), "# nobody yet\n");
+        Path revoked = Files.writeString(directory.resolve("revoked-serials"), "# none yet\n");
         TlsContext master = TlsContext.load(new TlsSettings(
                 masterSettings.certificate(),
                 masterSettings.key(),

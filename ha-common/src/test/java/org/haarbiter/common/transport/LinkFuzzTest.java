@@ -75,7 +75,7 @@ class LinkFuzzTest {
                     }
                 }
             }
-            return frames == 0 ? "not whole" : "accepted";
+            return frames == 0 ? "incomplete" : "accepted";
         } catch (WireException e) {
             return String.valueOf(e.getMessage());
         } catch (DecoderException e) {

@@ -247,14 +247,14 @@ class LinkTest {
                         .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.deadMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
                 await("it is told", () -> agent.events.size() == 2);
                 assertThat(agent.events).containsExactly("connected", "disconnected: nothing received for 300 ms");
-                System.out.println("half-open noticed after " + detectionMillis + " ms (dead-millis 300)");
+                System.out.println("half-open connection detected after " + detectionMillis + " ms (dead-millis 300)");
             }
         }
     }
 
     @ParameterizedTest
     @ValueSource(
-            strings = {"oversized", "endless length", "http", "not protobuf", "empty", "an answer", "bad heartbeat"})
+            strings = {"oversized", "endless length", "http", "not protobuf", "empty", "a response", "bad heartbeat"})
     void invalidFrameClosesOnlyItsConnection(String kind) throws Exception {
         byte[] bytes = switch (kind) {
             case "oversized" -> lengthPrefix(WireLimits.MAX_FRAME_BYTES + 1);
@@ -263,7 +263,7 @@ class LinkTest {
             case "not protobuf" -> new byte[] {2, 15, 15};
             case "empty" ->
                 delimited(MessageEncoder.ping().toBuilder().clearPing().build());
-            case "an answer" -> delimited(MessageEncoder.frame(response(1, "")));
+            case "a response" -> delimited(MessageEncoder.frame(response(1, "")));
             case "bad heartbeat" ->
                 delimited(MessageEncoder.frame(heartbeat(1, "")).toBuilder()
                         .setHeartbeat(MessageEncoder.frame(heartbeat(1, "")).getHeartbeat().toBuilder()
@@ -442,8 +442,8 @@ class LinkTest {
                 roundTripNanos[i] = System.nanoTime() - sentNanos;
             }
             assertThat(master.heartbeats).hasSize(rounds);
-            System.out.println("heartbeat send -> heard: " + percentiles(heartbeatNanos));
-            System.out.println("heartbeat send -> answer heard: " + percentiles(roundTripNanos));
+            System.out.println("heartbeat send -> received: " + percentiles(heartbeatNanos));
+            System.out.println("heartbeat send -> response received: " + percentiles(roundTripNanos));
         }
     }
 
@@ -490,7 +490,7 @@ class LinkTest {
         for (int frames = 1; ; frames++) {
             var frame = org.haarbiter.common.protocol.LinkFrame.parseDelimitedFrom(in);
             if (frame == null) {
-                throw new IOException("closed after " + frames + " frames, before the newest came");
+                throw new IOException("closed after " + frames + " frames, before the newest arrived");
             }
             if (frame.equals(last)) {
                 return frames;

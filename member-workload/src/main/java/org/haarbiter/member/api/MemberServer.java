@@ -345,7 +345,7 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(404, "no member " + id);
         }
         if (member.version() < minVersion) {
-            throw new RejectedException(503, "member " + id + " is at version " + member.version() + " here: retry");
+            throw new RejectedException(503, "member " + id + " has version " + member.version() + ", below Min-Version: retry");
         }
         MemberDocument document = MemberDocument.of(member);
         if (System.nanoTime() - startNanos < OutboxRelay.FILL_TIMEOUT_NANOS) {
@@ -408,7 +408,7 @@ public final class MemberServer implements AutoCloseable {
         }
         Long member = bindings.memberOf(account);
         if (member == null) {
-            throw new RejectedException(404, "no member has " + account);
+            throw new RejectedException(404, "no member is bound to " + account);
         }
         return jsonResponse(200, Map.of("member", Long.toString(member)));
     }
@@ -419,7 +419,7 @@ public final class MemberServer implements AutoCloseable {
             // Never reveal which member.
             case HELD -> throw new RejectedException(409, account + " belongs to another member, or is being bound");
             case PLATFORM_TAKEN ->
-                throw new RejectedException(409, "member " + member + " has another account of " + account.platform());
+                throw new RejectedException(409, "member " + member + " already has an account on " + account.platform());
             case VOID ->
                 throw new RejectedException(409, "this Idempotency-Key was already used (retry with a new one)");
             case NO_MEMBER -> throw new RejectedException(404, "no member " + member);
@@ -433,6 +433,6 @@ public final class MemberServer implements AutoCloseable {
 
     /** Logs an unfinished request for {@link Bindings}; {@link OutboxRelay} finds the remaining work. */
     public static void logUnfinished(Account account, @Nullable ShardException e) {
-        LOG.info("the request for {} is decided; the remaining shard updates are deferred", account, e);
+        LOG.info("the outcome of the request for {} is final; the remaining shard updates will be retried", account, e);
     }
 }

@@ -18,7 +18,7 @@ public record Account(String platform, String name) {
         return !PLATFORM.matcher(platform).matches()
                 ? "platform: '" + platform + "' (must be 1 to 20 lower-case letters, digits or '-')"
                 : !NAME.matcher(name).matches()
-                        ? "account: '" + name + "' (must be 1 to 100 characters without blanks and '/')"
+                        ? "account: '" + name + "' (must be 1 to 100 characters without whitespace or '/')"
                         : null;
     }
 

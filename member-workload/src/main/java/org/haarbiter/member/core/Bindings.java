@@ -19,7 +19,7 @@ public final class Bindings {
         FREE,
         /** Another member has the account, or a request for it is in progress. */
         HELD,
-        /** The member has another account of the platform. */
+        /** The member already has another account on the platform. */
         PLATFORM_TAKEN,
         /** There is no such member. */
         NO_MEMBER,

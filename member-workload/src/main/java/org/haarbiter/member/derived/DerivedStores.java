@@ -48,7 +48,7 @@ public final class DerivedStores implements AutoCloseable {
         try {
             return localCache == null ? null : localCache.get(member);
         } catch (DerivedStoreException e) {
-            LOG.debug("member {} is read from its shard", member, e);
+            LOG.debug("cannot read member {} from the cache; treated as a miss", member, e);
             return null;
         }
     }
@@ -65,7 +65,7 @@ public final class DerivedStores implements AutoCloseable {
         try {
             sink.put(members);
         } catch (DerivedStoreException e) {
-            LOG.debug("deferred the write of {} members", members.size(), e);
+            LOG.debug("cannot write {} members to a derived store", members.size(), e);
         }
     }
 

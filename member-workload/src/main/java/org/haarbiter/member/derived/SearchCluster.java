@@ -79,7 +79,7 @@ public final class SearchCluster implements DerivedStore {
         if (System.nanoTime() - backoffUntilNanos < 0) {
             throw new DerivedStoreException("cluster " + nodes + " is in back-off after a recent failure");
         }
-        DerivedStoreException lastFailure = new DerivedStoreException("cluster without nodes");
+        DerivedStoreException lastFailure = new DerivedStoreException("the search cluster has no nodes configured");
         for (int i = 0; i < nodes.size(); i++) {
             int nodeIndex = currentNode;
             try {
@@ -177,7 +177,7 @@ public final class SearchCluster implements DerivedStore {
     /**
      * Fetches documents by their ids.
      *
-     * @param fields the wanted fields of each document; empty for all
+     * @param fields the fields to fetch from each document; empty for all
      */
     private <T> Map<String, T> multiGet(
             String indexName, Collection<String> ids, String fields, Function<JsonNode, T> parser)
@@ -230,7 +230,7 @@ public final class SearchCluster implements DerivedStore {
         try {
             return fetchNumbers(CHECKPOINT_INDEX, partitions, "position");
         } catch (DerivedStoreException e) {
-            // A cluster that was never fed has no such index.
+            // The index does not exist until a consumer has written to the cluster.
             ensureIndex(CHECKPOINT_INDEX, CHECKPOINT_INDEX_BODY);
             return fetchNumbers(CHECKPOINT_INDEX, partitions, "position");
         }

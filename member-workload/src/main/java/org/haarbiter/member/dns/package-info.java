@@ -1,4 +1,4 @@
-/** Resolves the arbiter's names. */
+/** Resolves the groups' DNS names. */
 @NullMarked
 package org.haarbiter.member.dns;
 

@@ -169,7 +169,7 @@ public final class OutboxRelay implements AutoCloseable {
             } catch (InterruptedException e) {
                 return;
             } catch (RuntimeException e) {
-                LOG.info("deferred publishing some changes: {}", e.getMessage());
+                LOG.info("cannot publish some changes; will retry: {}", e.getMessage());
             }
         }
     }
@@ -184,7 +184,7 @@ public final class OutboxRelay implements AutoCloseable {
                 sink.accept(documents);
             }
         } catch (ShardException e) {
-            LOG.info("deferred publishing some changes in {}: {}", shard, e.getMessage());
+            LOG.info("cannot publish some changes in {}; will retry: {}", shard, e.getMessage());
         }
     }
 
@@ -216,10 +216,10 @@ public final class OutboxRelay implements AutoCloseable {
                 finishAbandoned(shard, unreachableGroups);
             } catch (ShardException e) {
                 unreachableGroups.add(e.group());
-                LOG.info("deferred the sweep of {}: {}", shard, e.getMessage());
+                LOG.info("cannot finish the periodic cleanup of {}; will retry: {}", shard, e.getMessage());
             } catch (RuntimeException e) {
                 // A scheduled task that throws is never run again.
-                LOG.error("the sweep of {} failed", shard, e);
+                LOG.error("the periodic cleanup of {} failed", shard, e);
             }
         }
     }
@@ -286,7 +286,7 @@ public final class OutboxRelay implements AutoCloseable {
                 } catch (ShardException e) {
                     skipped++;
                     unreachableGroups.add(e.group());
-                    LOG.info("deferred the abandoned requests that need group {}: {}", e.group(), e.getMessage());
+                    LOG.info("cannot finish abandoned requests in group {}; will retry: {}", e.group(), e.getMessage());
                 }
             }
             page = page.size() < PAGE_SIZE ? List.of() : pages.read(skipped);
@@ -316,7 +316,7 @@ public final class OutboxRelay implements AutoCloseable {
                         : shards.outbox().pending(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
             }
         } catch (DerivedStoreException e) {
-            LOG.info("deferred updating {} with the changes in {}: {}", name, shard, e.getMessage());
+            LOG.info("cannot update {} with the changes in {}; will retry: {}", name, shard, e.getMessage());
         }
     }
 

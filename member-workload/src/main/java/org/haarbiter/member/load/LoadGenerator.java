@@ -240,7 +240,7 @@ public final class LoadGenerator {
                             : new Call(dueNanos, true, member, "p" + random.nextInt(PLATFORMS), "a-" + token, token);
             last = call;
             if (!inFlight.tryAcquire()) {
-                retries.merge("not sent, since " + MAX_IN_FLIGHT + " were under way", 1, Integer::sum);
+                retries.merge("not sent: " + MAX_IN_FLIGHT + " requests already in flight", 1, Integer::sum);
                 continue;
             }
             if (!call.bind()) {

@@ -301,9 +301,9 @@ public record MemberSettings(
     /** Reads a series of groups whose names differ only by a number. They share the buckets evenly. */
     private static void series(SettingsSection section, List<Shard> buckets, Map<String, Group> groups) {
         int count = section.intAt("count", 1, ShardMap.BUCKETS);
-        String writes = section.string("writes", SERIES, "a DNS name with {} in the place of the number");
+        String writes = section.string("writes", SERIES, "a DNS name with {} for the group number");
         String reads = section.has("reads")
-                ? section.string("reads", SERIES, "a DNS name with {} in the place of the number")
+                ? section.string("reads", SERIES, "a DNS name with {} for the group number")
                 : null;
         int port = section.intAt("port", 3306, 1, 65_535);
         int schemas = section.intAt("schemas", 1, 1, ShardMap.BUCKETS);

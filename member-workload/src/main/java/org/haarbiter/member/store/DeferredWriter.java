@@ -79,7 +79,7 @@ final class DeferredWriter implements AutoCloseable {
             }
         } catch (ShardException | RuntimeException e) {
             // Keep the only writer thread alive.
-            LOG.info("{} changes in group {} are postponed: {}", writes.size(), group, e.getMessage());
+            LOG.info("cannot write {} deferred updates to group {}: {}", writes.size(), group, e.getMessage());
         }
     }
 

@@ -38,7 +38,7 @@ final class GroupDataSource implements DataSource {
     private static final long MIN_PAUSE_NANOS = 10_000_000;
     private static final long MAX_PAUSE_NANOS = 100_000_000;
 
-    /** The divisor for the pause between attempts: a pause adds a twentieth to an outage. */
+    /** The divisor for the pause between attempts: a pause lengthens an outage by at most 5%. */
     private static final int BACKOFF_DIVISOR = 20;
 
     private static final long POLL_MILLIS = 100;

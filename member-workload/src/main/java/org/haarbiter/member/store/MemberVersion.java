@@ -3,7 +3,7 @@ package org.haarbiter.member.store;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 
-/** A member at one of its versions. */
+/** A member ID and a version of that member. */
 public record MemberVersion(long member, long version) {
     /** Reads the columns member_id and version, in this order. */
     static MemberVersion read(ResultSet row) throws SQLException {

@@ -1,4 +1,4 @@
-/** The shards. */
+/** Access to the MySQL shards. */
 @NullMarked
 package org.haarbiter.member.store;
 

@@ -78,7 +78,7 @@ class BindingsTest {
         return tokenKey.substring(tokenKey.indexOf(':') + 1);
     }
 
-    private static final Object NO_OWNER = "nobody";
+    private static final Object NO_OWNER = "no owner";
 
     /** Answers what is known, takes one step on the shards, and ends the run there. */
     private static final class SingleStepShards implements Bindings.Steps {
@@ -190,7 +190,7 @@ class BindingsTest {
         public void markReleased(long member, Account account, String token) {
             Object unused = next(() -> {
                 shards = shards.pendingReleases(tokenKey(member, token), null);
-                return "heard";
+                return "marked released";
             });
         }
 

@@ -67,7 +67,7 @@ class MemberSettingsTest {
     }
 
     @Test
-    void feedOnlySettingsNeedNoGroups() throws Exception {
+    void consumerOnlySettingsNeedNoGroups() throws Exception {
         MemberSettings settings = read("""
                 stream: {name-servers: ["127.0.0.1:9876"], topic: orders}
                 search: {index: orders-1, clusters: {north: {nodes: ["127.0.0.1:9200"]}}}

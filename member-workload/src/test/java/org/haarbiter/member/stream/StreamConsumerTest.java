@@ -67,7 +67,7 @@ class StreamConsumerTest {
 
         @Override
         public Map<String, MemberDocument> documents(Collection<String> ids) {
-            throw new UnsupportedOperationException("only an audit asks");
+            throw new UnsupportedOperationException("only the audit calls this");
         }
 
         @Override

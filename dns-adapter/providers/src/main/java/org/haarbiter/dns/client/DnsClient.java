@@ -130,7 +130,7 @@ public final class DnsClient {
                     continue; // not a reply to a pending request
                 }
                 replies[index] = reply;
-                if (reply.kind() == DnsReply.Kind.ANSWERED || isUnsignedRefusal(reply)) {
+                if (reply.kind() == DnsReply.Kind.ANSWERED || isUnsignedRejection(reply)) {
                     done[index] = true;
                     pending--;
                 }
@@ -185,7 +185,7 @@ public final class DnsClient {
         } catch (WireParseException e) {
             return null; // ignore garbage and keep waiting
         } catch (IOException e) {
-            throw new AssertionError("dnsjava reads from memory only", e);
+            throw new AssertionError("unexpected I/O error on an in-memory DNS message", e);
         }
     }
 
@@ -193,7 +193,7 @@ public final class DnsClient {
      * Whether an unsigned reply is a rejection. A server that does not know the key cannot sign its rejection, so a
      * rejection ends the wait. Other unsigned replies do not, because the real reply may still arrive.
      */
-    private static boolean isUnsignedRefusal(DnsReply reply) {
+    private static boolean isUnsignedRejection(DnsReply reply) {
         Message message = reply.message();
         if (message == null) {
             return false;

@@ -184,7 +184,7 @@ final class PowerDnsApi {
         } catch (JacksonException e) {
             body = MissingNode.getInstance(); // some errors are plain text
         } catch (IOException e) {
-            throw new AssertionError("Jackson reads from memory only", e);
+            throw new AssertionError("unexpected I/O error on in-memory JSON", e);
         }
         int status = response.statusCode();
         if (status < 300) {

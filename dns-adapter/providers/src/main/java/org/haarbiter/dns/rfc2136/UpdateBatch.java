@@ -181,7 +181,7 @@ final class UpdateBatch {
                         Result.NEWER_EPOCH,
                         records.epochName() + " holds epoch " + published.epoch() + ", newer than " + records.epoch()
                                 + " of group " + group.desired.group()
-                                + ": another leader has switched it since. Nothing"
+                                + ": another leader has published a later switch. Nothing"
                                 + " was changed",
                         published.epoch());
             } else if (comparison.state() == VerificationResult.State.MATCHES) {

@@ -117,7 +117,7 @@ public final class ZoneFileProvider implements DnsProvider {
                         Result.NEWER_EPOCH,
                         settings.file() + ": " + records.epochName() + " holds epoch " + published.epoch()
                                 + ", newer than " + records.epoch() + " of group " + group.group()
-                                + ": another leader has switched it since. Nothing was changed",
+                                + ": another leader has published a later switch. Nothing was changed",
                         published.epoch()));
             } else {
                 if (comparison.state() != VerificationResult.State.MATCHES) {

@@ -95,7 +95,7 @@ class PowerDnsApiProviderTest {
 
     private static PowerDnsApiProvider provider(HostPort api, @Nullable Path ca) {
         return new PowerDnsApiProvider(
-                new PowerDnsApiSettings("db.test", api, "localhost", ca, "geheim", List.of(CLOSED_PORT)));
+                new PowerDnsApiSettings("db.test", api, "localhost", ca, "s3cr3t", List.of(CLOSED_PORT)));
     }
 
     private static String zoneJson(String kind, String... rrsets) {
@@ -127,17 +127,17 @@ class PowerDnsApiProviderTest {
         String base = " /api/v1/servers/localhost/zones/db.test.";
         assertThat(requests.subList(0, 3))
                 .containsExactlyInAnyOrder(
-                        "GET" + base + "?rrset_name=_ha-epoch.orders.db.test. geheim ",
-                        "GET" + base + "?rrset_name=orders-rw.db.test. geheim ",
-                        "GET" + base + "?rrset_name=orders-ro.db.test. geheim ");
+                        "GET" + base + "?rrset_name=_ha-epoch.orders.db.test. s3cr3t ",
+                        "GET" + base + "?rrset_name=orders-rw.db.test. s3cr3t ",
+                        "GET" + base + "?rrset_name=orders-ro.db.test. s3cr3t ");
         assertThat(requests.subList(3, 5))
                 .containsExactly(
-                        "PATCH" + base + " geheim {\"rrsets\":["
+                        "PATCH" + base + " s3cr3t {\"rrsets\":["
                                 + replaceJson("orders-rw", "A", 1, "10.0.0.2") + ","
                                 + replaceJson("orders-ro", "A", 7, "10.0.0.3") + ","
                                 + replaceJson("orders-ro", "AAAA", 7, "fd00:0:0:0:0:0:0:3") + ","
                                 + replaceJson("_ha-epoch.orders", "TXT", 1, "\\\"5\\\"") + "]}",
-                        "PUT" + base + "/notify geheim ");
+                        "PUT" + base + "/notify s3cr3t ");
         assertThat(requests).hasSize(5);
     }
 
@@ -277,9 +277,9 @@ class PowerDnsApiProviderTest {
                 .hasMessageContaining("api-key-file: invalid content (must be PowerDNS' api-key")
                 .hasMessageContaining("authoritative-servers: empty")
                 .hasMessageNotContaining("two words");
-        assertThat(new PowerDnsApiSettings("db.test", CLOSED_PORT, "localhost", null, "geheim", List.of(CLOSED_PORT))
+        assertThat(new PowerDnsApiSettings("db.test", CLOSED_PORT, "localhost", null, "s3cr3t", List.of(CLOSED_PORT))
                         .toString())
                 .contains("db.test.")
-                .doesNotContain("geheim");
+                .doesNotContain("s3cr3t");
     }
 }

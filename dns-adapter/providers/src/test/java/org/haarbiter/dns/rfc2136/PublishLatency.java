@@ -25,8 +25,8 @@ import org.haarbiter.dns.testkit.PowerDnsServers;
 
 /**
  * Measures the DNS part of a switch on a real server. Run with the module's test class path:
- * {@code java -cp ... org.haarbiter.dns.rfc2136.PublishLatency bind|knot|powerdns [first|cold|storm]}; with {@code measureFirstUpdate}, only a
- * process's first update, with {@code cold} the same without time to warm up, and with {@code measureBatch} 1,000 names at once.
+ * {@code java -cp ... org.haarbiter.dns.rfc2136.PublishLatency bind|knot|powerdns [first|cold|batch]}; with {@code first}, only a
+ * process's first update, with {@code cold} the same without time to warm up, and with {@code batch} 1,000 names at once.
  */
 final class PublishLatency {
 
@@ -46,8 +46,8 @@ final class PublishLatency {
                 case "all" -> measureSingleUpdates(servers);
                 case "first" -> measureFirstUpdate(servers, false);
                 case "cold" -> measureFirstUpdate(servers, true);
-                case "storm" -> measureBatch(servers);
-                default -> throw new IllegalArgumentException(mode + " (must be first, cold, storm or nothing)");
+                case "batch" -> measureBatch(servers);
+                default -> throw new IllegalArgumentException(mode + " (must be all, first, cold or batch)");
             }
         } finally {
             try (Stream<Path> files = Files.walk(directory)) {
@@ -104,9 +104,9 @@ final class PublishLatency {
                     verifiedNanos[round] = System.nanoTime() - started;
                 }
             }
-            print("1,000 names: update answered", acceptedNanos);
-            print("1,000 names: the last one seen on the primary and the secondary", visibleNanos);
-            print("1,000 names: read-back of all on both begun after that and done", verifiedNanos);
+            print("1,000 names: update accepted", acceptedNanos);
+            print("1,000 names: all visible on the primary and the secondary", visibleNanos);
+            print("1,000 names: all verified on both servers", verifiedNanos);
         }
     }
 
@@ -171,7 +171,7 @@ final class PublishLatency {
                     uncachedNanos[i] = publish(fresh, desired("orders", ROUNDS + i + 1));
                 }
             }
-            print("publish, epoch remembered", cachedNanos);
+            print("publish, epoch cached", cachedNanos);
             print("publish, epoch read first", uncachedNanos);
             print("publish until the read-back of both servers matches", verifiedNanos);
             print("read-back of both servers alone", readBackNanos);

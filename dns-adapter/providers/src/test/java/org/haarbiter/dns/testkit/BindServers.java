@@ -19,7 +19,7 @@ public final class BindServers extends DnsServers {
             start("primary", primary(), primaryZones());
             await("the primary's zone", () -> serial(primary()) > 0);
             start("secondary", secondary(), secondaryZone());
-            start("untold", staleSecondary, secondaryZone());
+            start("stale", staleSecondary, secondaryZone());
             await("the secondaries' copies", () -> serial(secondary()) > 0 && serial(staleSecondary) > 0);
         });
     }

@@ -75,7 +75,7 @@ public abstract class DnsServers implements AutoCloseable {
             start.run();
             started = true;
         } catch (AssertionError e) {
-            throw new AssertionError(e.getMessage() + "; the servers said:\n" + logs(), e);
+            throw new AssertionError(e.getMessage() + "; server logs:\n" + logs(), e);
         } finally {
             if (!started) {
                 close();
@@ -139,7 +139,7 @@ public abstract class DnsServers implements AutoCloseable {
         long deadline = System.nanoTime() + AWAIT_TIMEOUT_NANOS;
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw new AssertionError("waited 60 s in vain for " + description);
+                throw new AssertionError("timed out after 60 s waiting for " + description);
             }
             LockSupport.parkNanos(5_000_000);
         }
@@ -239,7 +239,7 @@ public abstract class DnsServers implements AutoCloseable {
                     new String(process.getInputStream().readAllBytes(), java.nio.charset.StandardCharsets.UTF_8);
             int code = process.waitFor();
             if (code != 0) {
-                throw new IOException(String.join(" ", command) + " ended with " + code + ": " + output);
+                throw new IOException(String.join(" ", command) + " exited with code " + code + ": " + output);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -264,7 +264,7 @@ public abstract class DnsServers implements AutoCloseable {
             for (Map.Entry<String, Process> process : processes.entrySet()) {
                 if (!process.getValue().waitFor(30, TimeUnit.SECONDS)) {
                     throw new IOException("the " + process.getKey() + ", pid "
-                            + process.getValue().pid() + ", didn't end");
+                            + process.getValue().pid() + " did not exit");
                 }
             }
         } catch (InterruptedException e) {

@@ -227,7 +227,7 @@ final class TcpHandler extends SimpleChannelInboundHandler<ByteBuf> {
                             () -> "TCP query from " + client + " with more than " + MAX_QUERY_BYTES + " bytes; closed");
         } else if (!(error instanceof IOException)) {
             server.metrics().internalErrors.increment();
-            server.warnings().internalError("TCP connection of " + client, error);
+            server.warnings().internalError("TCP connection from " + client, error);
         }
         context.close();
     }

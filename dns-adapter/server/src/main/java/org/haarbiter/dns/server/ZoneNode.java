@@ -22,7 +22,7 @@ final class ZoneNode {
     final EncodedSet[] otherSets;
     /** The number of descendant names that have records. */
     final int descendants;
-    /** True for the state name, whose answer is generated for each query. */
+    /** True for the {@code _ha-state} name, whose answer is generated for each query. */
     final boolean stateName;
     /** The next node in the same bucket of the table. */
     final @Nullable ZoneNode next;

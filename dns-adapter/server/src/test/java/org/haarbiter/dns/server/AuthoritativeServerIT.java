@@ -131,7 +131,7 @@ class AuthoritativeServerIT {
     void wrongSecretPreventsTransfer() throws IOException {
         long before = server.metrics().badSignatures();
         try (RealSecondary unauthenticated = RealSecondary.bind(
-                directory.resolve("stranger"),
+                directory.resolve("unauthorized"),
                 DnsFixtures.freeEndpoint(),
                 PRIMARY,
                 "d3Jvbmcgc2VjcmV0IG9mIGEgc3RyYW5nZXI=")) {

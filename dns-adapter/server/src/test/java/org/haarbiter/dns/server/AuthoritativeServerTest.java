@@ -507,7 +507,7 @@ class AuthoritativeServerTest {
                 new AuthoritativeServer(DnsFixtures.settings(address), () -> new Staleness(0, 0))) {
             dedicated.start();
             dedicated.serve(DnsFixtures.zone(1));
-            dedicated.markNotCaughtUp("the leader was not heard since the start");
+            dedicated.markNotCaughtUp("no contact with the leader since startup");
             Message query = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
             query.addRecord(new OPTRecord(1_232, 0, 0), Section.ADDITIONAL);
             Message rejected = DnsFixtures.resolve(address, query);
@@ -516,7 +516,7 @@ class AuthoritativeServerTest {
             ExtendedErrorCodeOption error =
                     (ExtendedErrorCodeOption) rejected.getOPT().getOptions().get(0);
             assertThat(error.getErrorCode()).isEqualTo(ExtendedErrorCodeOption.NOT_READY);
-            assertThat(error.getText()).isEqualTo("the leader was not heard since the start");
+            assertThat(error.getText()).isEqualTo("no contact with the leader since startup");
             dedicated.markCaughtUp();
             assertThat(DnsFixtures.resolve(address, query).getRcode()).isEqualTo(Rcode.NOERROR);
             assertThat(dedicated.metrics().responsesByRcode()).containsKey("SERVFAIL");
@@ -551,10 +551,10 @@ class AuthoritativeServerTest {
 
     @Test
     void unconfiguredZoneIsRejected() {
-        ZoneContents unknownZone = ZoneContents.of("stranger.test.", 1, DnsFixtures.AUTHORITY, List.of("ns1"))
+        ZoneContents unknownZone = ZoneContents.of("unknown.test.", 1, DnsFixtures.AUTHORITY, List.of("ns1"))
                 .build();
         assertThatThrownBy(() -> server.serve(unknownZone))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("stranger.test.");
+                .hasMessageContaining("unknown.test.");
     }
 }

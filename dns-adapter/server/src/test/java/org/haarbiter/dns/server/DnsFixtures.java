@@ -214,7 +214,7 @@ final class DnsFixtures {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                throw new AssertionError("waited 30 s in vain until " + description);
+                throw new AssertionError("timed out after 30 s waiting until " + description);
             }
             LockSupport.parkNanos(2_000_000);
         }

@@ -16,7 +16,7 @@ class DnsFuzzTest {
             boolean tcp = packet.length % 2 == 0;
             int length = responder.respond(packet, packet.length, 0, Cidr.IPV4_LOW | 1, tcp, out);
             if (length <= 0) {
-                return length == QueryResponder.SLOW_PATH ? "the long way" : "passed over";
+                return length == QueryResponder.SLOW_PATH ? "slow path" : "dropped";
             }
             byte[] response = Arrays.copyOf(out, length);
             try {
@@ -28,7 +28,7 @@ class DnsFuzzTest {
                     throw e;
                 }
             }
-            return (response[3] & 0x0f) == WireFormat.NOERROR ? "accepted" : "refused";
+            return (response[3] & 0x0f) == WireFormat.NOERROR ? "accepted" : "rejected";
         });
     }
 }

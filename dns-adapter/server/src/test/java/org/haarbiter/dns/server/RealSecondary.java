@@ -156,7 +156,7 @@ final class RealSecondary implements AutoCloseable {
         process.destroyForcibly();
         try {
             if (!process.waitFor(20, TimeUnit.SECONDS)) {
-                throw new AssertionError("secondary " + process.pid() + " didn't end");
+                throw new AssertionError("secondary " + process.pid() + " did not exit");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

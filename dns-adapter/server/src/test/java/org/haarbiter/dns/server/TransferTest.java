@@ -246,7 +246,7 @@ class TransferTest {
             ZoneTransferIn in = ZoneTransferIn.newAXFR(ZONE, other.host(), other.port(), null);
             in.run();
             assertThat(texts(in.getAXFR())).contains("orders-rw.db.test. 1 A 10.0.0.1");
-            keyless.markNotCaughtUp("the log isn't read yet");
+            keyless.markNotCaughtUp("the log has not been replayed yet");
             ZoneTransferIn secondTransfer = ZoneTransferIn.newAXFR(ZONE, other.host(), other.port(), null);
             assertThatThrownBy(secondTransfer::run)
                     .isInstanceOf(ZoneTransferException.class)
