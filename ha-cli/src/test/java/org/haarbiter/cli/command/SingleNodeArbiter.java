@@ -74,9 +74,9 @@ import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.haarbiter.master.dns.GroupRecordPlanner;
 import org.jspecify.annotations.Nullable;
@@ -189,7 +189,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         }
     }
 
-    private final Arbiter arbiter = new Arbiter(TIMEOUTS, Masters.SINGLE, System.nanoTime());
+    private final Arbiter arbiter = new Arbiter(TIMEOUTS, QuorumTopology.SINGLE, System.nanoTime());
     private final TreeMap<String, Server> servers = new TreeMap<>();
     private final GroupSummaryCache summaries = new GroupSummaryCache();
     private final AdminServer http;

@@ -29,9 +29,9 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.jspecify.annotations.Nullable;
@@ -52,7 +52,7 @@ public final class Arbiter {
     private long servingCheckedNanos = Long.MIN_VALUE;
 
     /** Creates an arbiter with an empty state. */
-    public Arbiter(Timeouts timeouts, Masters masters, long nowNanos) {
+    public Arbiter(Timeouts timeouts, QuorumTopology masters, long nowNanos) {
         this.timeouts = timeouts;
         this.trackers = new GroupTrackers(timeouts);
         this.errorIsolation = new GroupErrorIsolation(trackers);

@@ -13,8 +13,8 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.GroupTombstone;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Pause;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.jspecify.annotations.Nullable;
 
@@ -48,7 +48,7 @@ final class FleetController {
     /** Deleted groups whose records are gone from every DNS server, with the epoch of the tombstone. */
     private final TreeMap<String, Long> removedGroupNames = new TreeMap<>();
 
-    FleetController(Timeouts timeouts, Masters masters) {
+    FleetController(Timeouts timeouts, QuorumTopology masters) {
         this.votes = new EndpointVotes(masters, VOTE_TTL_TIMEOUTS * Timeouts.nanos(timeouts.heartbeatTimeoutMillis()));
     }
 

@@ -12,7 +12,7 @@ import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
-import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,7 +48,7 @@ public final class LivenessTracker {
      *
      * @param trackers the trackers of all groups; the arbiter modifies them
      */
-    LivenessTracker(Timeouts timeouts, Masters masters, GroupTrackers trackers, long nowNanos) {
+    LivenessTracker(Timeouts timeouts, QuorumTopology masters, GroupTrackers trackers, long nowNanos) {
         this.heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
         this.massFailure = new MassFailureDetector(timeouts, masters);
         this.trackers = trackers;

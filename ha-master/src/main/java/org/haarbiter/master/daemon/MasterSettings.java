@@ -38,9 +38,9 @@ import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Durability;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.JraftNode;
@@ -239,10 +239,10 @@ public record MasterSettings(
     }
 
     /** The masters and their sites, for the decision thread. */
-    Masters quorum() {
+    QuorumTopology quorum() {
         TreeMap<String, String> sites = new TreeMap<>();
         masters.forEach((master, addresses) -> sites.put(master, addresses.site()));
-        return new Masters(name, sites);
+        return new QuorumTopology(name, sites);
     }
 
     /**

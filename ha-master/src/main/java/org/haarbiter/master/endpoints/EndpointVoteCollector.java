@@ -9,7 +9,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.EndpointReport;
-import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -26,7 +26,7 @@ public final class EndpointVoteCollector {
      */
     private static final int ROUNDS_PER_TIMEOUT = 2;
 
-    private final Masters masters;
+    private final QuorumTopology masters;
     private final long intervalNanos;
     private final Supplier<CompletableFuture<EndpointReport>> localReport;
     private final Function<String, CompletableFuture<EndpointReport>> peerReport;
@@ -42,7 +42,7 @@ public final class EndpointVoteCollector {
      * @param arbiterThread runs a task on the arbiter's thread
      */
     public EndpointVoteCollector(
-            Masters masters,
+            QuorumTopology masters,
             int heartbeatTimeoutMillis,
             Supplier<CompletableFuture<EndpointReport>> localReport,
             Function<String, CompletableFuture<EndpointReport>> peerReport,

@@ -38,8 +38,8 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.raft.LogListener;
 import org.haarbiter.master.raft.NotLeaderException;
 import org.haarbiter.master.raft.ReplicatedLog;
@@ -127,7 +127,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private final LongSupplier wallClock;
     private final Intervals intervals;
     private final Observer observer;
-    private final Masters masters;
+    private final QuorumTopology masters;
     private final TreeSet<String> pendingQueries = new TreeSet<>();
     private final BlockingQueue<Runnable> inbox = new ArrayBlockingQueue<>(INBOX_CAPACITY);
     private final ReadQueue reads;
@@ -158,7 +158,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     /** Runs nothing before {@link #start}, and decides nothing before {@link #attach}. */
     public MasterLoop(
             Timeouts timeouts,
-            Masters masters,
+            QuorumTopology masters,
             Intervals intervals,
             StateCodec codec,
             Ticker ticker,

@@ -22,7 +22,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,7 +73,7 @@ public final class Warmup {
 
     private Arbiter adoptGroup() {
         state = ClusterState.empty();
-        Arbiter arbiter = new Arbiter(timeouts, Masters.SINGLE, nowNanos);
+        Arbiter arbiter = new Arbiter(timeouts, QuorumTopology.SINGLE, nowNanos);
         arbiter.onLeaderStarted(1, nowNanos);
         long step = idleStepNanos();
         for (long waited = 0;

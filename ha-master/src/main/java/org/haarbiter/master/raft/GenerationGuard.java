@@ -80,14 +80,14 @@ final class GenerationGuard {
      *
      * @throws IOException if this master must join that generation and cannot store it
      */
-    boolean admits(PeerMessage request, long peerGeneration) throws IOException {
-        if (request == PeerMessage.PING || request == PeerMessage.LAST_INDEX) {
+    boolean admits(RaftMessageKind request, long peerGeneration) throws IOException {
+        if (request == RaftMessageKind.PING || request == RaftMessageKind.LAST_INDEX) {
             return true;
         }
         if (!logEmpty || peerGeneration < generation) {
             return peerGeneration == generation;
         }
-        if (request == PeerMessage.APPEND || request == PeerMessage.INSTALL_SNAPSHOT) {
+        if (request == RaftMessageKind.APPEND || request == RaftMessageKind.INSTALL_SNAPSHOT) {
             if (peerGeneration != generation) {
                 listener.onJoined(peerGeneration);
                 generation = peerGeneration;

@@ -151,7 +151,7 @@ final class PeerLink {
      * @throws RemotingException immediately if the peer is not connected
      */
     void call(Object request, InvokeCallback callback, long timeoutMillis) throws RemotingException {
-        PeerMessage kind = PeerMessage.of(request);
+        RaftMessageKind kind = RaftMessageKind.of(request);
         if (kind == null || !kind.isRequest()) {
             throw new RemotingException(request.getClass() + " is not a valid message between masters");
         }
@@ -197,7 +197,7 @@ final class PeerLink {
     }
 
     private void send(
-            Channel target, PeerMessage kind, Message message, @Nullable InvokeCallback callback, long timeoutMillis) {
+            Channel target, RaftMessageKind kind, Message message, @Nullable InvokeCallback callback, long timeoutMillis) {
         if (target != readyChannel) {
             complete(callback, null, new ConnectionFailureException("the connection to master " + peer + " was lost"));
             return;
@@ -280,7 +280,7 @@ final class PeerLink {
         GenerationRequest request = GenerationRequest.newBuilder()
                 .setGeneration(transport.generations().generation())
                 .build();
-        send(target, PeerMessage.GENERATION, request, null, transport.settings().electionTimeoutMillis());
+        send(target, RaftMessageKind.GENERATION, request, null, transport.settings().electionTimeoutMillis());
     }
 
     private void connect() {
@@ -431,7 +431,7 @@ final class PeerLink {
         }
     }
 
-    private record Call(PeerMessage kind, @Nullable InvokeCallback callback, ScheduledFuture<?> deadline) {}
+    private record Call(RaftMessageKind kind, @Nullable InvokeCallback callback, ScheduledFuture<?> deadline) {}
 
     private final class ResponseHandler extends SimpleChannelInboundHandler<RaftFrame> {
         private final boolean plaintext;

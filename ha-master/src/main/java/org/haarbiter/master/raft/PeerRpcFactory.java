@@ -19,7 +19,7 @@ public final class PeerRpcFactory implements RaftRpcFactory {
 
     @Override
     public void registerProtobufSerializer(String className, Object... args) {
-        // PeerMessage lists the accepted messages; the library cannot add to them.
+        // RaftMessageKind lists the accepted messages; the library cannot add to them.
     }
 
     @Override

@@ -66,7 +66,7 @@ final class PeerServer implements RpcServer {
     private final RaftSettings settings;
     private final EventLoopGroup group;
     private final ChannelGroup connections = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
-    private final Map<PeerMessage, RpcProcessor<Object>> processors = new EnumMap<>(PeerMessage.class);
+    private final Map<RaftMessageKind, RpcProcessor<Object>> processors = new EnumMap<>(RaftMessageKind.class);
     private final List<ConnectionClosedEventListener> closeListeners = new CopyOnWriteArrayList<>();
     private final TlsAcceptor acceptor;
     private final GenerationGuard generations;
@@ -210,7 +210,7 @@ final class PeerServer implements RpcServer {
     @Override
     @SuppressWarnings("unchecked") // a processor receives only messages of the class it declared
     public void registerProcessor(RpcProcessor<?> processor) {
-        PeerMessage kind = PeerMessage.requestForClass(processor.interest());
+        RaftMessageKind kind = RaftMessageKind.requestForClass(processor.interest());
         if (kind != null) {
             processors.put(kind, (RpcProcessor<Object>) processor);
         }
@@ -313,7 +313,7 @@ final class PeerServer implements RpcServer {
                 return;
             }
             try {
-                Executor executor = frame.kind() == PeerMessage.APPEND ? appendExecutor : processor.executor();
+                Executor executor = frame.kind() == RaftMessageKind.APPEND ? appendExecutor : processor.executor();
                 executor.execute(() -> {
                     if (frame.message() instanceof RpcRequests.AppendEntriesRequest append) {
                         // Record here, not on arrival, so that queueing in this node's own threads counts as delay too.
@@ -380,7 +380,7 @@ final class PeerServer implements RpcServer {
 
         @Override
         public void sendResponse(Object response) {
-            PeerMessage kind = PeerMessage.of(response);
+            RaftMessageKind kind = RaftMessageKind.of(response);
             if (kind == null || kind.isRequest()) {
                 throw new IllegalArgumentException(response.getClass() + " is not a valid response between masters");
             }

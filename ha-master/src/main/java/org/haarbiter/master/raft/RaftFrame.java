@@ -11,7 +11,7 @@ import java.util.OptionalInt;
  * @param callId matches a response to its request
  * @param message the message's content
  */
-record RaftFrame(PeerMessage kind, long callId, Message message) {
+record RaftFrame(RaftMessageKind kind, long callId, Message message) {
 
     /** The maximum frame size, in bytes after the length field. */
     static final int MAX_BYTES = 4 << 20;
@@ -25,7 +25,7 @@ record RaftFrame(PeerMessage kind, long callId, Message message) {
     /** The reply to a greeting of another format version: an error whose code is the sender's version. */
     static RaftFrame versionReply(int version) {
         return new RaftFrame(
-                PeerMessage.ERROR_RESPONSE,
+                RaftMessageKind.ERROR_RESPONSE,
                 VERSION_REPLY,
                 RpcRequests.ErrorResponse.newBuilder().setErrorCode(version).build());
     }

@@ -16,7 +16,7 @@ import org.haarbiter.common.protocol.FormatVersion;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decodes frames: a four-byte length, the number of a {@link PeerMessage}, the call ID, and the protobuf message. The
+ * Decodes frames: a four-byte length, the number of a {@link RaftMessageKind}, the call ID, and the protobuf message. The
  * accepting side first reads a greeting: a length, {@code HARAFT} with the format version, and the cluster's group ID.
  * Invalid input closes the connection before it is processed: a length is checked before bytes are buffered for it, and
  * a kind before its body is parsed.
@@ -114,7 +114,7 @@ final class RaftFrameDecoder extends LengthFieldBasedFrameDecoder {
 
     private RaftFrame decodeFrame(ByteBuf body) throws IOException {
         int number = body.readUnsignedByte();
-        PeerMessage kind = PeerMessage.fromNumber(number);
+        RaftMessageKind kind = RaftMessageKind.fromNumber(number);
         if (kind == null || kind.isRequest() != expectsRequests) {
             throw new CorruptedFrameException("message kind " + number + " is not allowed on this connection");
         }

@@ -8,8 +8,8 @@ import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.Timeouts;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
 
 class ArbiterTest {
@@ -28,7 +28,7 @@ class ArbiterTest {
                         FailoverCooldown.NONE,
                         10_000,
                         HookTimeouts.NONE),
-                Masters.SINGLE,
+                QuorumTopology.SINGLE,
                 0);
         arbiter.onLeaderStarted(1, 0);
         assertThat(arbiter.decide("", 1, 1)).isNull();

@@ -25,8 +25,8 @@ import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointGroupFixture;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -48,7 +48,7 @@ class EndpointVotingTest {
                     FailoverCooldown.NONE,
                     10_000,
                     HookTimeouts.NONE),
-            new Masters("m1", new TreeMap<>(Map.of("m1", "north", "m2", "north", "m3", "south"))),
+            new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "north", "m2", "north", "m3", "south"))),
             0);
     private long nowMillis;
     private long index;

@@ -21,8 +21,8 @@ import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.Timeouts;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
 
 /** The way back to an agent is its name here, so that an answer reads "a 3": the third heartbeat of a's agent. */
@@ -43,7 +43,7 @@ class HeartbeatResponderTest {
                     FailoverCooldown.NONE,
                     10_000,
                     HookTimeouts.NONE),
-            Masters.SINGLE,
+            QuorumTopology.SINGLE,
             0);
     private final HeartbeatResponder<String> responder = new HeartbeatResponder<>(arbiter, SWITCH_GAP, STEADY_GAP);
 

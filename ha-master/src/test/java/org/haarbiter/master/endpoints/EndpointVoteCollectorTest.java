@@ -22,14 +22,14 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
 
 /** The leader m1 of three masters. */
 class EndpointVoteCollectorTest {
     private static final int HEARTBEAT_TIMEOUT_MILLIS = 200;
-    private static final Masters MASTERS = new Masters("m1", new TreeMap<>(Map.of("m1", "", "m2", "", "m3", "")));
+    private static final QuorumTopology MASTERS = new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "", "m2", "", "m3", "")));
 
     private final Arbiter arbiter = new Arbiter(
             new Timeouts(

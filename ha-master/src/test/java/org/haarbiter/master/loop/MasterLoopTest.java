@@ -10,7 +10,7 @@ import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.state.ClusterState;
-import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
 
 class MasterLoopTest {
@@ -51,7 +51,7 @@ class MasterLoopTest {
     void continuousReadsDoNotStarveDecisions() throws InterruptedException {
         try (MasterLoop loop = new MasterLoop(
                 WarmupTest.TIMEOUTS,
-                Masters.SINGLE,
+                QuorumTopology.SINGLE,
                 new MasterLoop.Intervals(5, 1, 1),
                 new StateCodec(),
                 Ticker.SYSTEM,

@@ -33,12 +33,12 @@ class GenerationGuardTest {
     void masterWithLogAcceptsRequestsOnlyFromSameGeneration() throws IOException {
         guard.setGeneration(5);
         guard.onLogOpened(false);
-        for (PeerMessage request : List.of(PeerMessage.VOTE, PeerMessage.APPEND, PeerMessage.INSTALL_SNAPSHOT)) {
+        for (RaftMessageKind request : List.of(RaftMessageKind.VOTE, RaftMessageKind.APPEND, RaftMessageKind.INSTALL_SNAPSHOT)) {
             assertThat(guard.admits(request, 4)).isFalse();
             assertThat(guard.admits(request, 5)).isTrue();
             assertThat(guard.admits(request, 6)).isFalse();
         }
-        assertThat(guard.admits(PeerMessage.LAST_INDEX, 0)).isTrue();
+        assertThat(guard.admits(RaftMessageKind.LAST_INDEX, 0)).isTrue();
         peerReports(4);
         peerReports(5);
         peerReports(6);
@@ -49,10 +49,10 @@ class GenerationGuardTest {
     void emptyMasterJoinsGenerationOfFirstLeader() throws IOException {
         guard.onLogOpened(true);
         peerReports(6);
-        assertThat(guard.admits(PeerMessage.VOTE, 7)).isTrue();
-        assertThat(guard.admits(PeerMessage.APPEND, 6)).isTrue();
-        assertThat(guard.admits(PeerMessage.APPEND, 7)).isFalse();
-        assertThat(guard.admits(PeerMessage.APPEND, 0)).isFalse();
+        assertThat(guard.admits(RaftMessageKind.VOTE, 7)).isTrue();
+        assertThat(guard.admits(RaftMessageKind.APPEND, 6)).isTrue();
+        assertThat(guard.admits(RaftMessageKind.APPEND, 7)).isFalse();
+        assertThat(guard.admits(RaftMessageKind.APPEND, 0)).isFalse();
         assertThat(events).containsExactly("joined 6");
     }
 }

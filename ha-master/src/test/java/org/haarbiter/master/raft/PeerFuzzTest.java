@@ -21,7 +21,7 @@ class PeerFuzzTest {
     @Test
     void arbitraryInputIsDecodedOrRejected() throws Exception {
         List<byte[]> samples = new ArrayList<>();
-        for (PeerMessage kind : PeerMessage.values()) {
+        for (RaftMessageKind kind : RaftMessageKind.values()) {
             if (kind.isRequest()) {
                 EmbeddedChannel writer = new EmbeddedChannel(RaftFrameEncoder.INSTANCE);
                 writer.writeOutbound(new RaftFrame(kind, 7, populate(kind.prototype(), 3)));

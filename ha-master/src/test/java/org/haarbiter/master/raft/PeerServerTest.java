@@ -153,7 +153,7 @@ class PeerServerTest {
             writeFrame(out, 1, ping());
             DataInputStream in = new DataInputStream(socket.getInputStream());
             byte[] response = new byte[in.readInt() - RaftFrame.HEADER_BYTES];
-            assertThat(in.readByte()).isEqualTo((byte) PeerMessage.ERROR_RESPONSE.number());
+            assertThat(in.readByte()).isEqualTo((byte) RaftMessageKind.ERROR_RESPONSE.number());
             assertThat(in.readLong()).isEqualTo(7);
             in.readFully(response);
             assertThat(RpcRequests.ErrorResponse.parseFrom(response).getErrorMsg())
@@ -245,7 +245,7 @@ class PeerServerTest {
             greet(out, RaftFrameDecoder.GREETING + "ha-test");
             out.write(trap());
         });
-        for (PeerMessage kind : PeerMessage.values()) {
+        for (RaftMessageKind kind : RaftMessageKind.values()) {
             assertDisconnects(out -> {
                 greet(out, RaftFrameDecoder.GREETING + "ha-test");
                 writeFrame(out, kind.number(), trap());
@@ -283,7 +283,7 @@ class PeerServerTest {
                 .build();
         assertDisconnects(out -> {
             greet(out, RaftFrameDecoder.GREETING + "ha-test");
-            writeFrame(out, PeerMessage.TIMEOUT_NOW.number(), timeoutNow.toByteArray());
+            writeFrame(out, RaftMessageKind.TIMEOUT_NOW.number(), timeoutNow.toByteArray());
         });
     }
 

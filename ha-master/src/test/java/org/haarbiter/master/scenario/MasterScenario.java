@@ -56,12 +56,12 @@ import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.PendingHooks;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.dns.GroupRecordPlanner;
@@ -140,7 +140,7 @@ final class MasterScenario {
     private void execute(ScenarioLine line) {
         if (masters.isEmpty() && !line.verb().equals("config")) {
             for (String name : List.of("m1", "m2", "m3")) {
-                masters.put(name, new Arbiter(timeouts, Masters.SINGLE, nanos()));
+                masters.put(name, new Arbiter(timeouts, QuorumTopology.SINGLE, nanos()));
             }
         }
         switch (line.verb()) {
@@ -843,7 +843,7 @@ final class MasterScenario {
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
-        Arbiter restarted = new Arbiter(timeouts, Masters.SINGLE, nanos());
+        Arbiter restarted = new Arbiter(timeouts, QuorumTopology.SINGLE, nanos());
         masters.put(name, restarted);
         return restarted;
     }
@@ -855,7 +855,7 @@ final class MasterScenario {
         proposed = null;
         state = backup;
         printedGoals.clear();
-        masters.replaceAll((name, previous) -> new Arbiter(timeouts, Masters.SINGLE, nanos()));
+        masters.replaceAll((name, previous) -> new Arbiter(timeouts, QuorumTopology.SINGLE, nanos()));
         masters.values().forEach(master -> master.onApplied(state, nanos()));
     }
 

@@ -20,11 +20,11 @@ import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.SwitchEntries;
 
 /** A leader and ten groups in memory, the first six with primaries in the north and two replicas in the south, the others the other way round. */
@@ -34,8 +34,8 @@ abstract class TenGroupFixture {
     static final int TIMEOUT_MILLIS = 1_000;
     static final int STEP_MILLIS = 100;
     static final MassFailureSettings MASS_FAILURE = new MassFailureSettings(3, 10, 5_000, 3, 2);
-    static final Masters MASTERS =
-            new Masters("m1", new TreeMap<>(Map.of("m1", "north", "m2", "north", "m3", "south")));
+    static final QuorumTopology MASTERS =
+            new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "north", "m2", "north", "m3", "south")));
 
     final TreeMap<MemberName, ScenarioAgent> agents = new TreeMap<>();
     final Timeouts timeouts = new Timeouts(

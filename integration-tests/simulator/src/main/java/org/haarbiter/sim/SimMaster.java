@@ -23,8 +23,8 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
-import org.haarbiter.master.core.state.Masters;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.endpoints.EndpointVoteCollector;
@@ -66,7 +66,7 @@ final class SimMaster extends SimProcess {
     }
 
     private final World world;
-    private final Masters masters;
+    private final QuorumTopology masters;
     private final SimNetwork network;
     private final SeededRandom random;
 
@@ -99,7 +99,7 @@ final class SimMaster extends SimProcess {
 
     SimMaster(String name, SortedMap<String, String> quorum, World world, SeededRandom random) {
         super(name, world.eventQueue, random);
-        this.masters = new Masters(name, quorum);
+        this.masters = new QuorumTopology(name, quorum);
         this.world = world;
         this.network = world.network;
         this.random = random;

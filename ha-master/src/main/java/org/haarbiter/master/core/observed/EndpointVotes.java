@@ -8,7 +8,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,7 +26,7 @@ public final class EndpointVotes {
 
     private record Vote(EndpointReport report, long requestedNanos) {}
 
-    private final Masters masters;
+    private final QuorumTopology masters;
     private final long voteTtlNanos;
     private final TreeMap<String, Vote> votes = new TreeMap<>();
 
@@ -35,7 +35,7 @@ public final class EndpointVotes {
      *
      * @param voteTtlNanos how long a master's report is valid after it was requested
      */
-    public EndpointVotes(Masters masters, long voteTtlNanos) {
+    public EndpointVotes(QuorumTopology masters, long voteTtlNanos) {
         this.masters = masters;
         this.voteTtlNanos = voteTtlNanos;
     }

@@ -6,7 +6,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
-import org.haarbiter.master.core.state.Masters;
+import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +18,7 @@ public final class MassFailureDetector {
     private record PeerResponse(PeerLivenessReport livenessReport, long requestedNanos, long respondedNanos) {}
 
     private final Timeouts timeouts;
-    private final Masters masters;
+    private final QuorumTopology masters;
     private final TreeMap<String, PeerResponse> responses = new TreeMap<>();
     private SortedSet<MemberName> unreachable = Collections.emptySortedSet();
     private int reachableCount;
@@ -31,7 +31,7 @@ public final class MassFailureDetector {
      */
     private long suspectedSinceNanos = Long.MAX_VALUE;
 
-    public MassFailureDetector(Timeouts timeouts, Masters masters) {
+    public MassFailureDetector(Timeouts timeouts, QuorumTopology masters) {
         this.timeouts = timeouts;
         this.masters = masters;
     }

@@ -12,13 +12,13 @@ import java.util.TreeSet;
  * @param self this master's name
  * @param sites each master's site, by name; an empty string if it is not configured
  */
-public record Masters(String self, SortedMap<String, String> sites) {
+public record QuorumTopology(String self, SortedMap<String, String> sites) {
 
     /** A single master. */
-    public static final Masters SINGLE = new Masters("m1", new TreeMap<>());
+    public static final QuorumTopology SINGLE = new QuorumTopology("m1", new TreeMap<>());
 
     /** Copies the sites. */
-    public Masters {
+    public QuorumTopology {
         sites = Collections.unmodifiableSortedMap(new TreeMap<>(sites));
     }
 

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * The messages allowed between masters, each with its wire number. Nothing else is decoded: the library's
  * administrative RPCs are omitted on purpose, because they would let any peer change the membership.
  */
-enum PeerMessage {
+enum RaftMessageKind {
     PING(1, RpcRequests.PingRequest.getDefaultInstance(), null),
     VOTE(2, RpcRequests.RequestVoteRequest.getDefaultInstance(), RpcRequests.RequestVoteResponse.class),
     APPEND(3, RpcRequests.AppendEntriesRequest.getDefaultInstance(), RpcRequests.AppendEntriesResponse.class),
@@ -48,10 +48,10 @@ enum PeerMessage {
     GENERATION_RESPONSE(76, GenerationResponse.getDefaultInstance(), null);
 
     private static final int FIRST_RESPONSE = 65;
-    private static final @Nullable PeerMessage[] BY_NUMBER = new PeerMessage[128];
+    private static final @Nullable RaftMessageKind[] BY_NUMBER = new RaftMessageKind[128];
 
     static {
-        for (PeerMessage message : values()) {
+        for (RaftMessageKind message : values()) {
             BY_NUMBER[message.number] = message;
         }
     }
@@ -60,20 +60,20 @@ enum PeerMessage {
     private final Message prototype;
     private final @Nullable Class<? extends Message> responseType;
 
-    PeerMessage(int number, Message prototype, @Nullable Class<? extends Message> responseType) {
+    RaftMessageKind(int number, Message prototype, @Nullable Class<? extends Message> responseType) {
         this.number = number;
         this.prototype = prototype;
         this.responseType = responseType;
     }
 
     /** The kind with this number; null when there is none. */
-    static @Nullable PeerMessage fromNumber(int number) {
+    static @Nullable RaftMessageKind fromNumber(int number) {
         return number >= 0 && number < BY_NUMBER.length ? BY_NUMBER[number] : null;
     }
 
     /** The kind of a message object; null if it is not allowed. */
-    static @Nullable PeerMessage of(Object message) {
-        for (PeerMessage kind : values()) {
+    static @Nullable RaftMessageKind of(Object message) {
+        for (RaftMessageKind kind : values()) {
             if (kind.prototype.getClass() == message.getClass()) {
                 return kind;
             }
@@ -82,8 +82,8 @@ enum PeerMessage {
     }
 
     /** The request kind for a class name; null if requests of that class are not accepted. */
-    static @Nullable PeerMessage requestForClass(String className) {
-        for (PeerMessage kind : values()) {
+    static @Nullable RaftMessageKind requestForClass(String className) {
+        for (RaftMessageKind kind : values()) {
             if (kind.isRequest() && kind.prototype.getClass().getName().equals(className)) {
                 return kind;
             }
