@@ -1,12 +1,12 @@
 // @ts-check
-// Views declare their data by calling answer() during rendering, which starts polling the master. Polling stops for data that the latest render
+// Views declare their data by calling poll() during rendering, which starts polling the master. Polling stops for data that the latest render
 // did not request.
 
 const TIMEOUT_MILLIS = 5_000;
 const HIDDEN_INTERVAL_MILLIS = 15_000;
 
 /**
- * @typedef {object} Answer
+ * @typedef {object} Resource
  * @property {any} data the latest response body; null before the first
  * @property {number} receivedAt when it was received, by the browser's clock; 0 before the first
  * @property {string | null} error why the latest request failed
@@ -16,7 +16,7 @@ const HIDDEN_INTERVAL_MILLIS = 15_000;
  * @property {() => void} [refresh]
  */
 
-/** @type {Map<string, Answer>} */
+/** @type {Map<string, Resource>} */
 const resources = new Map();
 /** @type {Set<string>} */
 let inUse = new Set();
@@ -41,7 +41,7 @@ export async function request(path, body, timeoutMillis = TIMEOUT_MILLIS) {
   return response;
 }
 
-/** @param {string} path @param {number} intervalMillis @param {object} [body] @returns {Answer} */
+/** @param {string} path @param {number} intervalMillis @param {object} [body] @returns {Resource} */
 export function poll(path, intervalMillis, body) {
   const key = body ? path + JSON.stringify(body) : path;
   let resource = resources.get(key);
@@ -84,7 +84,7 @@ export function refreshAll() {
   }
 }
 
-/** @param {string} key @param {string} path @param {object | undefined} body @param {Answer} resource @param {number} intervalMillis */
+/** @param {string} key @param {string} path @param {object | undefined} body @param {Resource} resource @param {number} intervalMillis */
 async function load(key, path, body, resource, intervalMillis) {
   const start = performance.now();
   delete resource.refresh;

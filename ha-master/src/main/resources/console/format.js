@@ -44,7 +44,7 @@ export const ago = (ms, nowMillis) => nowMillis - ms < 1_000 ? 'just now' : `${d
 /** A part of an outage; a dash if it is unknown or does not apply. @param {number | null} ms @param {boolean} [lowerBound] */
 export const outageDuration = (ms, lowerBound) => ms == null ? '–' : `${lowerBound ? '≥ ' : ''}${duration(ms)}`;
 
-/** A switch's time without writes; its outcome if it has not ended the outage. @param {any} one */
+/** A switch's time without writes; its outcome if it has not ended the outage. @param {any} entry */
 export const outageTotal = ({outage, outcome}) => !outage ? '–' : outage.totalMillis == null ? outcome : outageDuration(outage.totalMillis, outage.lowerBound);
 
 /** The columns of an outage. */
@@ -80,11 +80,11 @@ const SEVERITIES = {critical: 'down', warning: 'degraded', info: ''};
 /** @param {any} a @param {any} b */
 export const worstFirst = (a, b) => Object.keys(SEVERITIES).indexOf(a.severity) - Object.keys(SEVERITIES).indexOf(b.severity);
 
-/** Renders a problem from the API. @param {{code: string, severity: string, subject: string, message: string, remedy?: string}} one */
+/** Renders a problem from the API. @param {{code: string, severity: string, subject: string, message: string, remedy?: string}} problem */
 export const problem = ({code, severity, subject, message, remedy}) => html`<span class="message"><b class="state ${SEVERITIES[severity]}">${severity}</b>
   <code title="hactl explain ${code}">${code}</code> ${subject && `${subject}: `}${message}</span> ${remedy ? html`<span class="remedy">${remedy}</span>` : nothing}`;
 
-/** @param {any[]} all @param {(one: any) => any} [action] returns a problem's button */
+/** @param {any[]} all @param {(problem: any) => any} [action] returns a problem's button */
 export const problems = (all, action) => all.length
   ? html`<ul class="problems">${all.map(item => html`<li>${problem(item)}${action?.(item)}</li>`)}</ul>`
   : nothing;

@@ -51,9 +51,9 @@ export function setQueryParam(name, value) {
   redraw();
 }
 
-/** An input field that filters a list. @param {string} hint @param {number} found @param {number} all */
-export const filter = (hint, found, all) => html`<p class="filter"><input type="search" aria-label="Filter" placeholder=${hint} .value=${queryParam('find')}
-  @input=${event => setQueryParam('find', event.target.value)}> <span role="status">${found} of ${all}</span></p>`;
+/** An input field that filters a list. @param {string} hint @param {number} found @param {number} total */
+export const filter = (hint, found, total) => html`<p class="filter"><input type="search" aria-label="Filter" placeholder=${hint} .value=${queryParam('find')}
+  @input=${event => setQueryParam('find', event.target.value)}> <span role="status">${found} of ${total}</span></p>`;
 
 document.addEventListener('visibilitychange', () => {
   visibilityChangedAt = Date.now();
