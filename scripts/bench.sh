@@ -7,101 +7,104 @@ usage() {
   cat <<'EOF'
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|switchover] [--client dns|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
-                                 [--profile fast|normal|wan] [--warm] [--nodes N] [--own-dns] [--peer sentinel|script] [--watchers N] [--json]
+                                 [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline sentinel|script] [--watchers N] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
-       scripts/bench.sh faults [--rounds N] [--seed S] [--story NAME]... [--engine mysql|mariadb|redis]
+       scripts/bench.sh faults [--rounds N] [--seed S] [--scenario NAME]... [--engine mysql|mariadb|redis]
                                [--profile fast|normal|wan] | --list
        scripts/bench.sh load [--seconds N] [--profile fast,normal,wan] [--groups 1,4,12] [--engine mysql|mariadb|redis]
-                             [--neighbours redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--pause SECONDS] [--work DIRECTORY] [--json]
+                             [--extra-engine redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--kill-interval SECONDS] [--work DIRECTORY] [--json]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
-       scripts/bench.sh storm [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
-       scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--picture FILE] [FLEET OPTION]...
+       scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
+       scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--chart FILE] [FLEET OPTION]...
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
-       scripts/bench.sh names [--runs N] [--profile fast|normal|wan] [--json]
+       scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
-  Every benchmark uses the default timing profile, normal, unless --profile names another. faults, load, fleet, storm and growth
+  Every benchmark uses the default timing profile, normal, unless --profile names another. faults, load, fleet, mass-failure and growth
   reuse their processes, so all but their first failovers are warm.
 
-  failover   injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
-             and servers, and measures their first failover with a client that uses the DNS name. --warm reuses the processes
-             and discards three warm-up failovers, which gives better results than production sees. Prints min, median, p99 and max of
-             the outage that a client saw and of each phase, with acknowledged writes lost and moments with two writers; ends
-             with 1 when there were any. Redis acknowledges what no replica has yet: lost writes are only counted there, unless
-             clients wait for replicas (--wait 1). With --peer sentinel Redis Sentinel gets the same runs (the client is then "any"), at
-             down-after-milliseconds 5000, 1000 and 500; then each fault lasts for 10 s and the client sees its end, too. With
-             --peer script a program without quorum and log switches SQL servers by hand afterwards: what the machine takes for that
-             With --watchers N the same is measured again while so many people look at the group
-  masters    times N elections (default 10) after the start of the second master and after the death of the leader, and
-             counts changes of the leader while all processors are kept busy for 180 s (--load-seconds)
-  idle       prints the processor time and memory of each master and agent of a group at rest. With --shared, one more
-             process is the agent of so many further groups of 3 servers
-  faults     plays faults on real groups, each host a network namespace (needs root), clients on both sides of a cut, in an
-             order drawn from the seed; prints one line each and judges it by what the clients saw; ends with 1 when
-             anything broke, and says where the logs of that round are. --list tells the stories
-  load       crowds this machine with groups, clients, busy processes and builds, and kills primaries meanwhile, 300 s (--seconds) for each
-             profile. Prints what else went wrong: needless switches, servers that agents killed, changes of the masters' leader, groups
-             that stayed down; and the same of two groups that Redis Sentinel keeps beside them. Ends with 1 when a group stayed
-             down, or anything went wrong with the profile normal
-  site       loses a site with the leader of the masters and the primaries of N groups (default 50; servers in memory, agents, links,
-             masters and DNS are real), and prints how long each group was without acknowledged writes
-  fleet      runs masters with N groups (default 1,000) of 4 pretended members, whose heartbeats are real, and prints memory and
-             processor time of each master, and how long hactl status and hactl group list take
-  storm      starts N such groups at once (default 1,000), lets a master join, upgrades everything, kills a tenth of the primaries within a
-             second, and loses a site with the leader. Prints the outages; ends with 1 after a needless switch or two leases at once.
-             With --sentinel, Redis Sentinel keeps so many groups of real Redis servers instead, and gets the kills
-  growth     measures one master with fleets of several sizes, and prints a table
-             FLEET OPTIONs: --profile fast|normal|wan; --heartbeat-interval-millis N where this machine can't send the profile's
-  dns        puts dnsperf on the embedded DNS server, BIND, Knot and PowerDNS in turn, each with the same zone (default 4,000 names),
-             and prints queries a second, processor time a query, and latency at a fixed rate. With --conformance it sends proper,
-             improper and random packets instead, lets a real BIND and a real Knot copy the zone, prints PASS or FAIL a line, and
-             ends with 1 on any FAIL; --server tries the same packets on another server
-  names      commits N changes (default 200) to a zone that three masters answer for themselves, and prints how long after the first of the DNS
-             servers each of the others says the same: the masters', and a BIND that copies the zone
-  member     kills the primary N times (default 1; further runs are warm) below the member service (docs/explanation/member-service.md), and prints the outage that its clients saw
-             beside that of bare ones; what a binding and a read cost beside a bare insert and select; and the
-             latency with few shards and with many at the same time
-  simulate   runs the arbiter's cores through N simulated histories full of faults, and checks the invariants in each. With
-             --groups each history is a storm in a fleet of that size, with several leaders in a row and groups that move.
-             --from 8 --step 10 runs only the seeds with late, missing and partial probe responses
-  fuzz       gives each of eight readers of the network's bytes N inputs (default 1,500,000) that nobody would send in good faith, and
-             prints how many were taken. Ends with 1 at the first that isn't answered or refused in order, and tells it
-  beside     runs failover or idle in another checkout (git worktree add CHECKOUT REVISION) and in this one, in turns, ROUNDS times each, and
-             prints outages or agents' memory of all rounds side by side: this machine's speed changes from minute to minute
+  failover   Injects a fault into the primary of a real group under load, N times (default 5). Each run starts new masters, agents
+             and servers, and measures their first failover with a client that uses the DNS name. Prints min, median, p99 and max
+             of the client's outage and of each phase. Exits with 1 if an acknowledged write was lost or two servers accepted writes
+             at once. Redis acknowledges unreplicated writes, so its lost writes are only counted, unless --wait 1 is given.
+               --warm           Reuse the processes and discard three warm-up failovers. Results are better than in production.
+               --baseline sentinel
+                                Repeat the runs with Redis Sentinel at down-after-milliseconds 5000, 1000 and 500. The client is then
+                                "any", and each fault lasts 10 s, so that the client also sees the recovery.
+               --baseline script
+                                Also switch the SQL servers with a script that has no quorum and no log, as a baseline.
+               --watchers N     Repeat the runs while N clients poll the group's status.
+  masters    Times N elections (default 10), after the second master starts and after the leader is killed. Then counts leader
+             changes while all CPUs are busy for 180 s (--load-seconds).
+  idle       Prints the CPU time and memory of each master and agent of an idle group. With --shared, one more agent process
+             serves that many additional groups of 3 servers.
+  faults     Runs fault scenarios on real groups, in an order derived from the seed. Each host is a network namespace (needs root),
+             with clients on both sides of a partition. Checks the clients' history and prints one line per scenario. Exits with 1
+             if a check fails, and prints the location of that run's logs. --list lists the scenarios.
+  load       Overloads this machine with groups, clients, busy processes and builds, and kills primaries, for 300 s (--seconds) per
+             profile. Prints unnecessary switches, servers killed by agents, leader changes and groups that stayed down, and the same
+             for two groups under Redis Sentinel. Exits with 1 if a group stayed down, or if any of these occur with the profile normal.
+  site       Fails a site that holds the leader and the primaries of N groups (default 50), and prints each group's write outage.
+             The servers are in memory; agents, connections, masters and DNS are real.
+  fleet      Runs masters with N groups (default 1,000) of 4 fake members that send real heartbeats. Prints each master's memory and
+             CPU time, and the duration of hactl status and hactl group list.
+  mass-failure
+             Starts N such groups at once (default 1,000), adds a master, upgrades everything, kills a tenth of the primaries within a
+             second, and fails the leader's site. Prints the outages. Exits with 1 after an unnecessary switch or overlapping leases.
+             With --sentinel, the kills hit N groups of real Redis servers under Redis Sentinel instead.
+  growth     Measures one master with fleets of several sizes, and prints a table.
+             FLEET OPTIONs: --profile fast|normal|wan; --heartbeat-interval-millis N, if this machine cannot sustain the profile's rate.
+  dns        Runs dnsperf against the embedded DNS server, BIND, Knot and PowerDNS, each with the same zone (default 4,000 names).
+             Prints queries per second, CPU time per query, and latency at a fixed rate.
+               --conformance    Send valid, malformed and random packets instead, and transfer the zone to BIND and Knot. Prints PASS
+                                or FAIL per check, and exits with 1 on any FAIL. --server sends the packets to another server.
+  dns-propagation
+             Commits N changes (default 200) to a zone that three masters serve. Prints how long each DNS server lags behind the
+             first: the masters' embedded servers, and a BIND secondary.
+  member     Kills the primary under the member service (docs/explanation/member-service.md) N times (default 1; later runs are warm).
+             Compares its clients' outage with that of plain clients, the cost of a binding and a read with a plain insert and select,
+             and the latency with few and with many shards.
+  simulate   Runs the arbiter's cores through N simulated histories with faults, and checks the invariants in each. With --groups,
+             each history is a mass failure in a fleet of that size, with repeated leader changes and group moves.
+             --from 8 --step 10 runs only the seeds with late, missing and partial probe responses.
+  fuzz       Feeds N malformed inputs (default 1,500,000) to each of eight network decoders, and prints how many were accepted. Exits
+             with 1 at the first input that is neither handled nor rejected cleanly, and prints it.
+  beside     Runs failover or idle alternately in another checkout (git worktree add CHECKOUT REVISION) and in this one, ROUNDS times
+             each, because a machine's speed varies over minutes. Prints the outages or the agents' memory side by side.
 EOF
 }
 
 # beside CHECKOUT ROUNDS BENCH OPTIONS...
 beside() {
-  local other=${1:-} rounds=${2:-} bench=${3:-} figure unit round side
+  local other=${1:-} rounds=${2:-} bench=${3:-} pattern unit round side
   [ -x "$other/scripts/bench.sh" ] || die "beside: '$other' has no scripts/bench.sh (must be a checkout of this project)"
   [[ $rounds =~ ^[1-9][0-9]?$ ]] || die "beside: '$rounds' rounds (must be 1 to 99)"
   case $bench in
-    failover) figure='s/^run *[0-9]*: outage *\([0-9.]*\) ms.*/\1/p' unit='outage, ms' ;;
-    idle) figure='s/^agent.* \([0-9]*\) MB$/\1/p' unit='an agent, MB' ;;
-    *) die "beside: bench '$bench' (must be failover or idle)" ;;
+    failover) pattern='s/^run *[0-9]*: outage *\([0-9.]*\) ms.*/\1/p' unit='outage, ms' ;;
+    idle) pattern='s/^agent.* \([0-9]*\) MB$/\1/p' unit='agent memory, MB' ;;
+    *) die "beside: benchmark '$bench' (must be failover or idle)" ;;
   esac
   shift 2
-  local -A checkout=([other]=$other [this]=$home) said=([other]='' [this]='')
+  local -A checkout=([other]=$other [this]=$home) results=([other]='' [this]='')
   local output
   for ((round = 1; round <= rounds; round++)); do
     # Alternate which checkout runs first.
     for side in $([ $((round % 2)) = 1 ] && echo other this || echo this other); do
       output=$("${checkout[$side]}/scripts/bench.sh" "$@" 2>&1) ||
         die "round $round failed in ${checkout[$side]}:"$'\n'"$(tail -n 20 <<<"$output")"
-      output=$(sed -n "$figure" <<<"$output")
+      output=$(sed -n "$pattern" <<<"$output")
       echo "round $round, $side: $(xargs <<<"$output")"
-      said[$side]+=$output$'\n'
+      results[$side]+=$output$'\n'
     done
   done
   for side in other this; do
-    printf %s "${said[$side]}" | sort -n | awk -v name="$side: $unit" '{ v[NR] = $1 }
+    printf %s "${results[$side]}" | sort -n | awk -v name="$side: $unit" '{ v[NR] = $1 }
       END { printf "%-20s min %6.1f  median %6.1f  p90 %6.1f  max %6.1f  (of %d)\n", name, v[1], (v[int((NR + 1) / 2)] + v[int(NR / 2) + 1]) / 2, v[int((9 * NR + 9) / 10)], v[NR], NR }'
   done
 }
@@ -155,7 +158,7 @@ case $command in
     build
     run_java benchmarks org.haarbiter.bench.SiteLossBench "$@"
     ;;
-  storm)
+  mass-failure)
     need_build_tools
     [[ " $* " != *" --sentinel "* ]] || "$home/scripts/install-servers.sh" redis >&2
     build
@@ -188,7 +191,7 @@ case $command in
     build
     run_java benchmarks "$bench" ${arguments[@]+"${arguments[@]}"}
     ;;
-  names)
+  dns-propagation)
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
@@ -214,7 +217,7 @@ case $command in
       case $1 in
         --inputs) inputs=${2:?--inputs needs a number} ;;
         --seed) seed=-Dfuzz.seed=${2:?--seed needs a number} ;;
-        *) die "unknown option $1 (must be --inputs or --seed)" ;;
+        *) die "unknown option '$1' (must be --inputs or --seed)" ;;
       esac
       shift 2
     done
@@ -226,5 +229,5 @@ case $command in
     ;;
   beside) beside "$@" ;;
   -h | --help | "") usage ;;
-  *) die "unknown bench '$command' (see --help)" ;;
+  *) die "unknown benchmark '$command' (see --help)" ;;
 esac

@@ -59,7 +59,7 @@ else
 fi
 if [ "$(nproc)" -ge 4 ] && [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
   # Tests on real servers mostly wait: two classes at once, each in a network of its own. On two cores they delay each other so much that healthy servers look dead.
-  options+=(-Dit.forks=2 "-Dit.java=$home/integration-tests/system-tests/src/test/apart/bin/java")
+  options+=(-Dit.forks=2 "-Dit.java=$home/integration-tests/system-tests/src/test/netns-jvm/bin/java")
 fi
 
 # Reports of an earlier run must not count. The stamp goes with the libraries, or demo.sh would trust a build that stopped halfway.

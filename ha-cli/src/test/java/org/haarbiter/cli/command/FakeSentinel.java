@@ -72,7 +72,7 @@ final class FakeSentinel implements AutoCloseable {
     private final ServerSocket server = new ServerSocket(0, 16, InetAddress.getLoopbackAddress());
 
     FakeSentinel() throws IOException {
-        Thread thread = new Thread(this::accept, "played-sentinel");
+        Thread thread = new Thread(this::accept, "fake-sentinel");
         thread.setDaemon(true);
         thread.start();
     }
@@ -100,7 +100,7 @@ final class FakeSentinel implements AutoCloseable {
         while (!server.isClosed()) {
             try {
                 Socket client = server.accept();
-                Thread thread = new Thread(() -> serve(client), "played-sentinel-client");
+                Thread thread = new Thread(() -> serve(client), "fake-sentinel-client");
                 thread.setDaemon(true);
                 thread.start();
             } catch (SocketException e) {

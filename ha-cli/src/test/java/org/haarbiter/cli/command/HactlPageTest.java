@@ -75,7 +75,7 @@ class HactlPageTest {
         }
         assertThat(found.keySet()).containsExactlyElementsOf(sections.keySet());
         sections.forEach((name, text) -> assertThat(found.get(name))
-                .as("part '%s' of docs/reference/hactl.md (-Ddocs.rewrite=true writes it anew)", name)
+                .as("part '%s' of docs/reference/hactl.md (-Ddocs.rewrite=true regenerates it)", name)
                 .isEqualTo(text));
     }
 

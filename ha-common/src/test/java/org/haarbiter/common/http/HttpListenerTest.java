@@ -71,7 +71,7 @@ class HttpListenerTest {
                     // It is closed after its time: this would wait longer than may be.
                     socket.getInputStream().readAllBytes();
                 } catch (SocketException reset) {
-                    assertThat(reset).as("turned away at once").hasMessageContaining("reset");
+                    assertThat(reset).as("rejected at once").hasMessageContaining("reset");
                 }
             }
         } finally {
@@ -112,7 +112,7 @@ class HttpListenerTest {
             }
             long deadline = System.nanoTime() + TIMEOUT.toNanos();
             while (Objects.equals(listener.limits().rejections().get("connections"), 0L)) {
-                assertThat(System.nanoTime()).as("before some are turned away").isLessThan(deadline);
+                assertThat(System.nanoTime()).as("before some are rejected").isLessThan(deadline);
                 LockSupport.parkNanos(1_000_000);
             }
             for (Socket socket : clients) {

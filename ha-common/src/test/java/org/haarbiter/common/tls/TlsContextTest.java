@@ -78,9 +78,9 @@ class TlsContextTest {
                 LinkClient client = client(server, TlsContext.load(agentFiles))) {
             await("it connects", client::connected);
             client.send(heartbeat(1, "secret"));
-            await("it is heard", () -> master.newestHeartbeat() == 1 && client.connected());
+            await("it is received", () -> master.newestHeartbeat() == 1 && client.connected());
             Objects.requireNonNull(master.agent).send(RecordingLinkListener.response(1, ""));
-            await("the answer is heard", () -> agent.newestResponse() == 1);
+            await("the response is received", () -> agent.newestResponse() == 1);
         }
     }
 
@@ -313,7 +313,7 @@ class TlsContextTest {
                 LinkClient attacker = client(server, TlsContext.load(stolen))) {
             await("it connects", attacker::connected);
             Files.writeString(revoked, "not a number\n");
-            await("a mistake is told", () -> reloader.problems().toString().contains(revoked + ":1: 'not a number'"));
+            await("an error is reported", () -> reloader.problems().toString().contains(revoked + ":1: 'not a number'"));
             assertThat(attacker.connected()).isTrue();
             Files.writeString(
                     revoked, "serial=" + TestCa.serial(stolen).toUpperCase(Locale.ROOT) + "  # of g/m, stolen\n");
@@ -532,7 +532,7 @@ class TlsContextTest {
                 LinkClient client = client(server, clientTls)) {
             client.send(heartbeat(1, ""));
             await(
-                    "the refusal is told: " + reason,
+                    "the rejection is reported: " + reason,
                     () -> String.valueOf(client.failure()).contains(reason));
             assertThat(client.connected()).isFalse();
             assertThat(agent.events).isEmpty();

@@ -79,10 +79,10 @@ class LinkTest {
         try (LinkServer server = server(SHORT_TIMEOUTS);
                 LinkClient client = client()) {
             client.send(heartbeat(1, "all is well"));
-            await("the heartbeat is heard", () -> !master.heartbeats.isEmpty());
+            await("the heartbeat is received", () -> !master.heartbeats.isEmpty());
             assertThat(master.heartbeats).containsExactly(heartbeat(1, "all is well"));
             connection().send(response(1, "go on"));
-            await("the answer is heard", () -> !agent.responses.isEmpty());
+            await("the response is received", () -> !agent.responses.isEmpty());
             assertThat(agent.responses).containsExactly(response(1, "go on"));
             assertThat(client.connected()).isTrue();
             assertThat(client.failure()).isNull();
@@ -98,7 +98,7 @@ class LinkTest {
                 LinkClient second = client()) {
             await("both connect", () -> first.connected() && second.connected());
             LinkClient.sendToAll(List.of(first, second), heartbeat(1, "all is well"));
-            await("both are heard", () -> master.heartbeats.size() == 2);
+            await("both are received", () -> master.heartbeats.size() == 2);
             assertThat(master.heartbeats).containsExactly(heartbeat(1, "all is well"), heartbeat(1, "all is well"));
             assertThat(server.connections()).isEqualTo(2);
         }
@@ -107,7 +107,7 @@ class LinkTest {
     @Test
     void reconnectsAfterMasterRestartAndSendsNewestHeartbeatFirst() throws Exception {
         try (LinkClient client = client()) {
-            await("the failure is told", () -> client.failure() != null);
+            await("the failure is reported", () -> client.failure() != null);
             assertThat(client.failure())
                     .startsWith("link to master " + endpoint + ": ")
                     .contains("refused");
@@ -122,7 +122,7 @@ class LinkTest {
             try (LinkServer restarted = server(SHORT_TIMEOUTS)) {
                 await("it connects again", client::connected);
                 client.send(heartbeat(3, ""));
-                await("it is heard", () -> master.newestHeartbeat() == 3);
+                await("it is received", () -> master.newestHeartbeat() == 3);
                 assertThat(restarted.connections()).isEqualTo(1);
             }
             await("the second end is noticed", () -> agent.events.size() == 4);
@@ -160,7 +160,7 @@ class LinkTest {
             try (LinkServer server = server(SHORT_TIMEOUTS)) {
                 await("it connects", client::connected);
                 client.send(heartbeat(2, ""));
-                await("the new one is heard", () -> master.newestHeartbeat() == 2);
+                await("the new one is received", () -> master.newestHeartbeat() == 2);
                 assertThat(master.heartbeats).hasSize(1);
                 assertThat(server.connections()).isEqualTo(1);
             }
@@ -245,7 +245,7 @@ class LinkTest {
                 long detectionMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - blackholedNanos);
                 assertThat(detectionMillis)
                         .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.deadMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
-                await("it is told", () -> agent.events.size() == 2);
+                await("it is reported", () -> agent.events.size() == 2);
                 assertThat(agent.events).containsExactly("connected", "disconnected: nothing received for 300 ms");
                 System.out.println("half-open connection detected after " + detectionMillis + " ms (dead-millis 300)");
             }
@@ -281,7 +281,7 @@ class LinkTest {
             }
             await("one is left", () -> server.connections() == 1);
             good.send(heartbeat(5, ""));
-            await("the good agent is still heard", () -> master.newestHeartbeat() == 5);
+            await("the good agent is still received", () -> master.newestHeartbeat() == 5);
             assertThat(master.heartbeats).hasSize(1);
             assertThat(agent.events).containsExactly("connected");
         }
@@ -349,7 +349,7 @@ class LinkTest {
             for (byte b : delimited(MessageEncoder.frame(heartbeat(9, "x".repeat(300))))) {
                 socket.getOutputStream().write(b);
             }
-            await("it is heard", () -> master.newestHeartbeat() == 9);
+            await("it is received", () -> master.newestHeartbeat() == 9);
             assertThat(server.connections()).isEqualTo(1);
         }
     }
@@ -362,7 +362,7 @@ class LinkTest {
             idle.setSoTimeout(15_000);
             assertThat(connectionState(idle)).isEqualTo("closed");
             await("it is gone", () -> server.connections() == 0);
-            await("it is told", () -> master.events.equals(List.of("connected", "disconnected")));
+            await("it is reported", () -> master.events.equals(List.of("connected", "disconnected")));
         }
     }
 
@@ -533,9 +533,9 @@ class LinkTest {
             for (int i = 0; i < heartbeats.size(); i++) {
                 int count = i + 1;
                 client.send(heartbeats.get(i));
-                await("the heartbeat is heard", () -> master.heartbeats.size() == count);
+                await("the heartbeat is received", () -> master.heartbeats.size() == count);
                 connection().send(responses.get(i));
-                await("the answer is heard", () -> agent.responses.size() == count);
+                await("the response is received", () -> agent.responses.size() == count);
             }
             assertThat(master.heartbeats).containsExactlyElementsOf(heartbeats);
             assertThat(agent.responses).containsExactlyElementsOf(responses);

@@ -89,7 +89,7 @@ class TlsAcceptorTest {
                 LinkClient early = client()) {
             await("an agent is there", early::connected);
             early.send(heartbeat(1, ""));
-            await("the first is heard", () -> master.newestHeartbeat() == 1);
+            await("the first is received", () -> master.newestHeartbeat() == 1);
             CountDownLatch release = new CountDownLatch(1);
             server.handshakeExecutor(new EmbeddedChannel()).execute(() -> {
                 try {
@@ -101,7 +101,7 @@ class TlsAcceptorTest {
             try (LinkClient late = client()) {
                 await("another agent knocks", () -> server.connections() == 2);
                 early.send(heartbeat(2, ""));
-                await("the next is heard", () -> master.newestHeartbeat() == 2);
+                await("the next is received", () -> master.newestHeartbeat() == 2);
                 assertThat(late.connected()).isFalse();
                 release.countDown();
                 await("the other agent is let in", late::connected);
@@ -137,7 +137,7 @@ class TlsAcceptorTest {
             connectUnauthenticated("127.0.71." + (80 + i % 20));
         }
         await(
-                "strangers are turned away",
+                "unauthenticated clients are rejected",
                 () -> !Objects.equals(server.limits().rejections().get("rate"), 0L));
     }
 

@@ -199,7 +199,7 @@ class EndpointVotingTest {
     }
 
     @Test
-    void masterWithoutFindingAbstains() {
+    void masterWithoutCheckResultAbstains() {
         markAllHealthy();
         report("m1", "a", "b");
         report("m2", webGroup().setIndex(), List.of("a", "b"), List.of("a", "b"));

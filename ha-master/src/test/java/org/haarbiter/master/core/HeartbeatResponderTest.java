@@ -176,7 +176,7 @@ class HeartbeatResponderTest {
         responder.onRoundEnded(startRound(100), true);
         sendHeartbeat("a", 2);
         assertThat(responder.maybeStartRound(100 + SWITCH_GAP))
-                .as("it was told that already")
+                .as("it already has that goal")
                 .isNull();
         sendHeartbeat("b", 1);
         responder.onRoundEnded(startRound(100 + SWITCH_GAP), true);

@@ -257,7 +257,7 @@ class MasterSettingsTest {
     void redisDefaultsToAsynchronousPolicy() throws IOException {
         assertThat(redisPolicy("")).isEqualTo(DefaultPolicies.ASYNCHRONOUS);
         assertThat(redisPolicy("durability: available\n"))
-                .as("the other groups' promise isn't theirs")
+                .as("the other groups' durability does not apply")
                 .isEqualTo(DefaultPolicies.ASYNCHRONOUS);
     }
 

@@ -241,13 +241,13 @@ class ZoneBuilderTest {
         assertThat(resolve(south, "shop", "north")).containsExactly("10.2.0.1", "2001:db8::2");
         assertThat(resolve(south, "_ha-epoch.shop")).containsExactly("5");
         assertThat(resolve(commitHealth(), "shop", "north"))
-                .as("nobody is healthy")
+                .as("no member is healthy")
                 .containsExactly("10.2.0.1", "2001:db8::2");
 
         GroupRecordPlanner planner = new GroupRecordPlanner("{group}-rw", "{group}-ro", 1);
         DesiredRecords names =
                 planner.plan(Objects.requireNonNull(state.endpoints().get("shop")), new TreeMap<>());
-        assertThat(names.epoch()).as("as clients of no region are told").isEqualTo(5);
+        assertThat(names.epoch()).as("the answer for clients outside all regions").isEqualTo(5);
         assertThat(names.names())
                 .containsExactly(new DesiredRecords.AddressName("shop", List.of("10.2.0.1", "2001:db8::2"), 5));
     }
@@ -265,7 +265,7 @@ class ZoneBuilderTest {
         assertThat(state.removedEndpoints()).containsExactly(Map.entry("shop", 2L));
         ClusterState unchanged = state;
         assertThat(new DnsEntries.EndpointDnsRemoved(new TreeMap<>(Map.of("shop", 1L)), 8).applyTo(state, 3))
-                .as("of an earlier removal this says nothing")
+                .as("this does not confirm an earlier removal")
                 .isSameAs(unchanged);
         ZoneContents forgotten = commit(new DnsEntries.EndpointDnsRemoved(new TreeMap<>(Map.of("shop", 2L)), 8));
         assertThat(forgotten.names()).doesNotContainKey("_ha-epoch.shop");

@@ -181,7 +181,7 @@ class PeerTlsTest {
             listener.link(new HostPort("127.0.0.1", 1));
             flooder.start();
             RaftCluster.await(
-                    "strangers are turned away",
+                    "unauthenticated clients are rejected",
                     () -> !Long.valueOf(0)
                             .equals(listener.server().limits().rejections().get("rate")));
             restarted.link(address).whenReady().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);

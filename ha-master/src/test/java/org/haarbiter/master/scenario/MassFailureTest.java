@@ -148,11 +148,11 @@ class MassFailureTest extends TenGroupFixture {
         reachable = name -> !name.equals(primary(9)) && !name.group().equals("g8");
         advance(3 * TIMEOUT_MILLIS);
         assertThat(arbiter.liveness().betterLeader(nanos()))
-                .as("nobody said anything")
+                .as("no other master has reported")
                 .isNull();
         reportFromPeer("m2", Set.of(primary(9)), 26);
         assertThat(arbiter.liveness().betterLeader(nanos()))
-                .as("it misses one that the leader hears")
+                .as("it misses one whose heartbeats the leader receives")
                 .isNull();
         reportFromPeer("m2", Set.of(primary(9)), 27);
         reportFromPeer("m3", Set.of(primary(9), primary(8)), 28);

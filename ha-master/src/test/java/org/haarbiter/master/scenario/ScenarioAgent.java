@@ -55,7 +55,7 @@ final class ScenarioAgent {
     private boolean empty;
     private boolean unconfirmedStart;
     private PriorPosition prior = PriorPosition.NONE;
-    private boolean refusesReaders;
+    private boolean rejectsReads;
     private ServerState state = ServerState.RUNNING;
     private String detail = "";
     private String version = "1";
@@ -194,7 +194,7 @@ final class ScenarioAgent {
             case "rolled-back" ->
                 prior = new PriorPosition(prior.position(), prior.slack(), line.yesOrNo(value, setting));
             case "empty" -> empty = line.yesOrNo(value, setting);
-            case "accepts-reads" -> refusesReaders = !line.yesOrNo(value, setting);
+            case "accepts-reads" -> rejectsReads = !line.yesOrNo(value, setting);
             case "site" -> site = value;
             case "version" -> version = value;
             case "uncloned" ->
@@ -389,7 +389,7 @@ final class ScenarioAgent {
                         node(),
                         problems,
                         new Eligibility(blockers, connectivityFailures, GtidShorthand.expand(purged), lostMillis, empty)
-                                .withRejectsReads(refusesReaders)
+                                .withRejectsReads(rejectsReads)
                                 .withPrior(prior)
                                 .withConfig(config)));
     }

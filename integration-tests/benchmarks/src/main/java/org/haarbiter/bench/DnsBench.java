@@ -42,32 +42,32 @@ public final class DnsBench implements Callable<Integer> {
     @Option(
             names = "--seconds",
             defaultValue = "5",
-            description = "of each run at full speed (default: ${DEFAULT-VALUE})")
+            description = "duration of each throughput run (default: ${DEFAULT-VALUE})")
     private int seconds = 5;
 
     @Option(
             names = "--rounds",
             defaultValue = "3",
-            description = "how often each server has its turn; medians are told (default: ${DEFAULT-VALUE})")
+            description = "runs per server; medians are reported (default: ${DEFAULT-VALUE})")
     private int rounds = 3;
 
     @Option(
             names = "--rate",
             defaultValue = "10000",
-            description = "queries a second at which latency is measured (default: ${DEFAULT-VALUE})")
+            description = "queries per second at which latency is measured (default: ${DEFAULT-VALUE})")
     private int rate = 10_000;
 
-    @Option(names = "--only", split = ",", description = "of embedded, BIND, Knot, PowerDNS (default: all)")
+    @Option(names = "--only", split = ",", description = "servers to run: embedded, BIND, Knot, PowerDNS (default: all)")
     private List<String> serverNames = List.of("embedded", "BIND", "Knot", "PowerDNS");
 
     @Option(
             names = "--java-flags",
             split = " ",
             defaultValue = "-Xmx128m -XX:+UseSerialGC",
-            description = "of the embedded server (default: ${DEFAULT-VALUE})")
+            description = "JVM flags of the embedded server (default: ${DEFAULT-VALUE})")
     private List<String> javaFlags = List.of();
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     private record Sample(
@@ -129,7 +129,7 @@ public final class DnsBench implements Callable<Integer> {
             case "PowerDNS" -> DnsServerUnderTest.powerDns(serverDir, zone);
             default ->
                 throw new CommandLine.TypeConversionException(
-                        "--only: '" + name + "' (must be of embedded, BIND, Knot, PowerDNS)");
+                        "--only: '" + name + "' (must be one of embedded, BIND, Knot, PowerDNS)");
         };
     }
 
@@ -150,7 +150,7 @@ public final class DnsBench implements Callable<Integer> {
                 .sorted()
                 .toArray();
         if (latencies.length == 0) {
-            throw new IOException("dnsperf told no latencies of " + server.name() + ":\n" + tail(fixedRateOutput));
+            throw new IOException("dnsperf reported no latencies for " + server.name() + ":\n" + tail(fixedRateOutput));
         }
         return new Sample(
                 parseNumber(QUERIES_PER_SECOND, fullSpeedOutput),
@@ -199,7 +199,7 @@ public final class DnsBench implements Callable<Integer> {
     private static double parseNumber(Pattern pattern, String output) throws IOException {
         Matcher matcher = pattern.matcher(output);
         if (!matcher.find()) {
-            throw new IOException("dnsperf said nothing like '" + pattern + "':\n" + tail(output));
+            throw new IOException("the dnsperf output does not match '" + pattern + "':\n" + tail(output));
         }
         return Double.parseDouble(matcher.group(1));
     }

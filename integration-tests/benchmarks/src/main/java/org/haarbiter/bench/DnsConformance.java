@@ -45,7 +45,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "dns-conformance",
         mixinStandardHelpOptions = true,
-        description = "Tries a DNS server with proper and improper packets.")
+        description = "Tests a DNS server with valid and malformed packets.")
 public final class DnsConformance implements Callable<Integer> {
 
     private static final int NAME_COUNT = 400;
@@ -68,7 +68,7 @@ public final class DnsConformance implements Callable<Integer> {
             description = "mutated packets that are sent (default: ${DEFAULT-VALUE})")
     private int packets = 20_000;
 
-    @Option(names = "--seed", defaultValue = "1", description = "of the mutations (default: ${DEFAULT-VALUE})")
+    @Option(names = "--seed", defaultValue = "1", description = "seed of the mutations (default: ${DEFAULT-VALUE})")
     private long seed = 1;
 
     private int passed;
@@ -203,10 +203,10 @@ public final class DnsConformance implements Callable<Integer> {
                 expect(
                         (opt.getFlags() & 0x7fff) == 0,
                         "EDNS flags " + Integer.toHexString(opt.getFlags()) + " (unknown ones must be 0)"),
-                expect(((opt.getFlags() & 0x8000) != 0) == dnssecOk, "DO bit isn't as asked"),
+                expect(((opt.getFlags() & 0x8000) != 0) == dnssecOk, "DO bit differs from the query"),
                 expect(
                         opt.getOptions(UNKNOWN_OPTION).isEmpty(),
-                        "option " + UNKNOWN_OPTION + " came back (must be ignored)"));
+                        "option " + UNKNOWN_OPTION + " was echoed (must be ignored)"));
     }
 
     // ---------------------------------------------------------------- the checks
@@ -227,7 +227,7 @@ public final class DnsConformance implements Callable<Integer> {
                 m -> firstProblem(expectRcode(m, Rcode.NOERROR), expectSoa(m, true), expectOpt(m, false)));
         checkUdp(
                 address,
-                "EDNS 0, DO bit comes back (RFC 3225)",
+                "EDNS 0, DO bit is echoed (RFC 3225)",
                 edns(query(ZONE, Type.SOA), 0, Flags.DO),
                 m -> firstProblem(expectRcode(m, Rcode.NOERROR), expectSoa(m, true), expectOpt(m, true)));
         checkUdp(
@@ -237,7 +237,7 @@ public final class DnsConformance implements Callable<Integer> {
                 m -> firstProblem(expectRcode(m, Rcode.NOERROR), expectSoa(m, true), expectOpt(m, false)));
         checkUdp(
                 address,
-                "EDNS 0, unknown flag doesn't come back",
+                "EDNS 0, unknown flag is not echoed",
                 edns(query(ZONE, Type.SOA), 0, 0x0080),
                 m -> firstProblem(expectRcode(m, Rcode.NOERROR), expectSoa(m, true), expectOpt(m, false)));
         checkUdp(
@@ -269,7 +269,7 @@ public final class DnsConformance implements Callable<Integer> {
                 m -> firstProblem(expectRcode(m, Rcode.NOERROR), expectSoa(m, true), expectOpt(m, false)));
         checkUdp(
                 address,
-                "client subnet of an answer for all: scope 0, or no option (RFC 7871)",
+                "client subnet of a non-regional answer: scope 0, or no option (RFC 7871)",
                 edns(query(ZONE, Type.SOA), 0, 0, subnet("10.1.2.0", 24)),
                 m -> firstProblem(expectRcode(m, Rcode.NOERROR), expectZeroScope(m)));
         checkUdp(
@@ -279,7 +279,7 @@ public final class DnsConformance implements Callable<Integer> {
                 m -> firstProblem(expectRcode(m, Rcode.NXDOMAIN), expectZeroScope(m)));
         checkUdp(
                 address,
-                "client subnet with bits behind its prefix: FORMERR, or ignored",
+                "client subnet with bits beyond its prefix: FORMERR, or ignored",
                 edns(query(ZONE, Type.SOA), 0, 0, new GenericEDNSOption(8, new byte[] {0, 1, 23, 0, 10, 1, (byte) 255
                 })),
                 m -> m.getRcode() == Rcode.NOERROR ? null : expectRcode(m, Rcode.FORMERR));
@@ -323,7 +323,7 @@ public final class DnsConformance implements Callable<Integer> {
                             expect(!m.getHeader().getFlag(Flags.TC), "TC"),
                             expect(!m.getHeader().getFlag(Flags.RA), "RA"),
                             expect(!m.getHeader().getFlag(Flags.AD), "AD"),
-                            expect(m.getHeader().getFlag(Flags.RD) == (flag == Flags.RD), "RD isn't as asked")));
+                            expect(m.getHeader().getFlag(Flags.RD) == (flag == Flags.RD), "RD differs from the query")));
         }
         check("query with the reserved bit set: not in the response", () -> {
             byte[] query = query(ZONE, Type.SOA).toWire();
@@ -340,11 +340,11 @@ public final class DnsConformance implements Callable<Integer> {
             query.getHeader().setOpcode(opcode);
             checkUdp(
                     address,
-                    "operation " + opcode + ": NOTIMP",
+                    "opcode " + opcode + ": NOTIMP",
                     query,
                     m -> firstProblem(
                             expectRcode(m, Rcode.NOTIMP),
-                            expect(m.getHeader().getOpcode() == opcode, "another operation in the response"),
+                            expect(m.getHeader().getOpcode() == opcode, "a different opcode in the response"),
                             expectSoa(m, false)));
         }
         check("a response gets no response", () -> {
@@ -352,8 +352,8 @@ public final class DnsConformance implements Callable<Integer> {
             query[2] |= (byte) 0x80;
             return expect(DnsExchange.isIgnored(address, query), "it was answered");
         });
-        check("letters' case comes back (draft-vixie-dnsext-dns0x20)", () -> {
-            byte[] query = query("gROUP00001-Rw.tRiAl.TEST.", Type.A).toWire();
+        check("the query's case is preserved (draft-vixie-dnsext-dns0x20)", () -> {
+            byte[] query = query("gROUP00001-Rw.bEnCh.TEST.", Type.A).toWire();
             byte[] response = DnsExchange.udp(address, query);
             return response == null
                     ? "no response"
@@ -361,19 +361,19 @@ public final class DnsConformance implements Callable<Integer> {
                             expectRcode(new Message(response), Rcode.NOERROR),
                             expect(
                                     Arrays.equals(query, 12, query.length, response, 12, query.length),
-                                    "another question came back"));
+                                    "the response has a different question"));
         });
     }
 
     private void checkResponses(HostPort address) {
         checkUdp(
                 address,
-                "an address, with authority",
+                "authoritative A record",
                 query(ADDRESS_NAME, Type.A),
                 m -> firstProblem(
                         expectRcode(m, Rcode.NOERROR),
                         expect(m.getHeader().getFlag(Flags.AA), "no AA"),
-                        expect(m.getSection(Section.ANSWER).size() == 1, "not one record")));
+                        expect(m.getSection(Section.ANSWER).size() == 1, "not exactly one record")));
         checkUdp(
                 address,
                 "no such name: NXDOMAIN with SOA (RFC 2308)",
@@ -386,7 +386,7 @@ public final class DnsConformance implements Callable<Integer> {
                 m -> expectNegative(m, Rcode.NOERROR));
         checkUdp(
                 address,
-                "a name that only bears others: NOERROR with SOA (RFC 8020)",
+                "empty non-terminal: NOERROR with SOA (RFC 8020)",
                 query("_tcp.group00034." + ZONE, Type.A),
                 m -> expectNegative(m, Rcode.NOERROR));
         checkUdp(
@@ -401,7 +401,7 @@ public final class DnsConformance implements Callable<Integer> {
                                                 .get(0)
                                                 .getName()
                                                 .equals(Name.fromConstantString("x.wild." + ZONE)),
-                                "not one record of the name that was asked for")));
+                                "not exactly one record of the name in the query")));
         checkUdp(
                 address, "wildcard, two labels", query("a.b.wild." + ZONE, Type.A), m -> expectRcode(m, Rcode.NOERROR));
         checkUdp(
@@ -418,7 +418,7 @@ public final class DnsConformance implements Callable<Integer> {
                         expect(m.getSection(Section.ANSWER).size() == 2, "not CNAME and A")));
         checkUdp(
                 address,
-                "another zone: REFUSED, without authority",
+                "another zone: REFUSED, not authoritative",
                 query("www.example.org.", Type.A),
                 m -> firstProblem(
                         expectRcode(m, Rcode.REFUSED), expect(!m.getHeader().getFlag(Flags.AA), "AA")));
@@ -461,7 +461,7 @@ public final class DnsConformance implements Callable<Integer> {
     }
 
     private void checkTypes(HostPort address) {
-        check("types of data from 1 to 260, 1000 and 65280: NOERROR", () -> {
+        check("record types 1 to 260, 1000 and 65280: NOERROR", () -> {
             Set<Integer> failedTypes = new TreeSet<>();
             List<Integer> types = new ArrayList<>(List.of(1_000, 65_280));
             for (int type = 1; type <= 260; type++) {
@@ -499,7 +499,7 @@ public final class DnsConformance implements Callable<Integer> {
                         expect(m.getHeader().getFlag(Flags.TC), "no TC"),
                         expect(m.numBytes() <= UDP_BYTES, m.numBytes() + " bytes"),
                         expectOpt(m, false)));
-        check("the same by TCP: whole (RFC 7766)", () -> {
+        check("the same over TCP: complete (RFC 7766)", () -> {
             Message message = new Message(
                     DnsExchange.tcp(address, query("large." + ZONE, Type.A).toWire()));
             return firstProblem(
@@ -529,7 +529,7 @@ public final class DnsConformance implements Callable<Integer> {
                 return expect(ids.size() == 100, "responses to " + ids.size() + " of 100");
             }
         });
-        check("a query that comes byte by byte by TCP", () -> {
+        check("a query sent byte by byte over TCP", () -> {
             try (Socket socket = DnsExchange.connect(address)) {
                 for (byte octet : DnsExchange.frame(query(ADDRESS_NAME, Type.A).toWire())) {
                     socket.getOutputStream().write(octet);
@@ -553,7 +553,7 @@ public final class DnsConformance implements Callable<Integer> {
                                 m.getHeader().getRcode() == Rcode.NOTAUTH,
                                 "rcode " + Rcode.string(m.getHeader().getRcode())),
                         expect(m.getTSIG() != null && m.getTSIG().getError() == Rcode.BADKEY, "no BADKEY")));
-        check("the whole zone for nobody: REFUSED or NOTAUTH", () -> {
+        check("unauthorized AXFR: REFUSED or NOTAUTH", () -> {
             int rcode =
                     new Message(DnsExchange.tcp(address, query(ZONE, Type.AXFR).toWire())).getRcode();
             return expect(rcode == Rcode.REFUSED || rcode == Rcode.NOTAUTH, "rcode " + Rcode.string(rcode));
@@ -602,7 +602,7 @@ public final class DnsConformance implements Callable<Integer> {
                                 "no scope of 24")));
         checkUdp(
                 address,
-                "how old its state is",
+                "the staleness record",
                 query("_ha-state." + ZONE, Type.TXT),
                 m -> firstProblem(
                         expectRcode(m, Rcode.NOERROR),
@@ -612,12 +612,12 @@ public final class DnsConformance implements Callable<Integer> {
 
     private void checkMalformedPackets(HostPort address) {
         String[][] packets = {
-            {"a name without an end", "000100000001000000000000 0161026462"},
+            {"an unterminated name", "000100000001000000000000 0161026462"},
             {"a question without a class", "000100000001000000000000 00 0001"},
-            {"a name that points to itself", "000100000001000000000000 c00c 0001 0001"},
+            {"a compression pointer loop", "000100000001000000000000 c00c 0001 0001"},
             {"a label of an unknown kind", "000100000001000000000000 4061 00 0001 0001"},
-            {"a record that isn't there", "000100000001000000000001 00 0006 0001"},
-            {"an OPT record that is cut", "000100000001000000000001 00 0006 0001 00 0029 1000 00000000 0008"},
+            {"a record count without the record", "000100000001000000000001 00 0006 0001"},
+            {"a truncated OPT record", "000100000001000000000001 00 0006 0001 00 0029 1000 00000000 0008"},
             {
                 "two OPT records",
                 "000100000001000000000002 00 0006 0001 00 0029 04d0 00000000 0000 00 0029 04d0 00000000 0000"
@@ -641,7 +641,7 @@ public final class DnsConformance implements Callable<Integer> {
 
     /** Checks that the server goes on answering, whatever packets it gets. */
     private void checkMutatedPackets(HostPort address) {
-        check(packets + " packets mutated by chance (seed " + seed + "): it goes on to answer", () -> {
+        check(packets + " randomly mutated packets (seed " + seed + "): the server still responds", () -> {
             Random random = new Random(seed);
             List<byte[]> validQueries = List.of(
                     query(ADDRESS_NAME, Type.A).toWire(),

@@ -33,9 +33,9 @@ import picocli.CommandLine.Option;
  * copies the zone from them. Beside them runs a real group at rest, whose agents are heard by all masters.
  */
 @Command(
-        name = "names",
+        name = "dns-propagation",
         mixinStandardHelpOptions = true,
-        description = "Times the way of a change from the log to every DNS server.")
+        description = "Measures how long a committed change takes to reach every DNS server.")
 public final class DnsPropagationBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(2);
@@ -52,7 +52,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
     @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
     private String profile = "normal";
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     /** Prints the figures. */
@@ -83,10 +83,10 @@ public final class DnsPropagationBench implements Callable<Integer> {
         for (int i = 0; i < cluster.masters().names().size(); i++) {
             String master = cluster.masters().names().get(i);
             pollers.add(new Poller(
-                    master.equals(leader) ? "the leader" : "the slower of the others",
+                    master.equals(leader) ? "the leader" : "the slower follower",
                     cluster.dns().embeddedServers().get(i)));
         }
-        pollers.add(new Poller("BIND, which copies the zone", cluster.dns().server().address()));
+        pollers.add(new Poller("the BIND secondary", cluster.dns().server().address()));
         double[] firstServerMillis = new double[runs];
         Map<String, double[]> delays = new LinkedHashMap<>();
         pollers.forEach(poller -> poller.start());
@@ -125,7 +125,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
         values.put("profile", profile);
         values.put("runs", runs);
         values.put(
-                "first_server_ms", summarize("asked for by HTTP, committed, in the first server", firstServerMillis));
+                "first_server_ms", summarize("HTTP request to the first server", firstServerMillis));
         for (Map.Entry<String, double[]> entry : delays.entrySet()) {
             values.put(
                     entry.getKey().replaceAll("[^A-Za-z]+", "_") + "_ms",
@@ -183,7 +183,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
                     throw error;
                 }
                 if (System.nanoTime() - deadline > 0) {
-                    throw new IOException(server + " doesn't say " + expected + " within " + TIMEOUT);
+                    throw new IOException(server + " does not serve " + expected + " within " + TIMEOUT);
                 }
                 LockSupport.parkNanos(POLL_NANOS);
             }

@@ -17,7 +17,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /** The embedded DNS server as a process of its own, with all that a master switches on: regions, a rate limit, cookies. */
-@Command(name = "dns-trial-server", description = "Serves the zone of the trials.")
+@Command(name = "dns-bench-server", description = "Serves the benchmark zone.")
 final class DnsServerMain implements Callable<Integer> {
 
     @Option(names = "--port", required = true)
@@ -41,7 +41,7 @@ final class DnsServerMain implements Callable<Integer> {
         DnsServerSettings settings = new DnsServerSettings(
                 List.of(new HostPort("127.0.0.1", port)),
                 1,
-                "trial",
+                "bench",
                 new TreeMap<>(Map.of(DnsTestZone.ZONE, DnsServerSettings.Zone.noTransfers())),
                 new TreeMap<>(),
                 // No response of the trial is held back, yet each is counted.

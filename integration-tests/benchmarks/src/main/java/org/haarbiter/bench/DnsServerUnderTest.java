@@ -177,7 +177,7 @@ final class DnsServerUnderTest implements AutoCloseable {
     }
 
     private static void run(Path workDir, String... command) throws IOException {
-        Path outputFile = workDir.resolve("said");
+        Path outputFile = workDir.resolve("sqlite3.out");
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(outputFile.toFile())
@@ -225,7 +225,7 @@ final class DnsServerUnderTest implements AutoCloseable {
         long deadline = System.nanoTime() + START_TIMEOUT.toNanos();
         while (!isResponding()) {
             if (!process.isAlive() || System.nanoTime() - deadline > 0) {
-                throw new IOException(name + " doesn't answer for " + DnsTestZone.ZONE + " at " + address
+                throw new IOException(name + " doesn't serve " + DnsTestZone.ZONE + " at " + address
                         + ". Its log ends with:\n" + process.logTail());
             }
             LockSupport.parkNanos(10_000_000);

@@ -16,7 +16,7 @@ import org.haarbiter.dns.server.ZoneContents;
 /** One zone for all servers that are compared: as contents, as a zone file, as rows of PowerDNS, and the queries for it. */
 final class DnsTestZone {
 
-    static final String ZONE = "trial.test.";
+    static final String ZONE = "bench.test.";
     static final List<String> REGIONS = List.of("north", "central", "south", "overseas");
 
     private static final StartOfAuthority SOA = new StartOfAuthority("ns1", "hostmaster", 3_600, 600, 86_400, 1, 60);

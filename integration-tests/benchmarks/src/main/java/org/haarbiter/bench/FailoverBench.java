@@ -40,7 +40,7 @@ import picocli.CommandLine.Option;
  * production sees the first failover of its processes. With {@code --warm} they serve all runs, and an SQL server with errant
  * transactions is rebuilt between runs.
  */
-@Command(name = "failover", mixinStandardHelpOptions = true, description = "Strikes a primary again and again.")
+@Command(name = "failover", mixinStandardHelpOptions = true, description = "Injects a fault into a primary repeatedly, and measures each failover.")
 public final class FailoverBench implements Callable<Integer> {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
 
@@ -56,7 +56,7 @@ public final class FailoverBench implements Callable<Integer> {
 
     private long runCount;
 
-    @Option(names = "--runs", description = "how often (default: ${DEFAULT-VALUE})", defaultValue = "5")
+    @Option(names = "--runs", description = "number of runs (default: ${DEFAULT-VALUE})", defaultValue = "5")
     private int runs = 5;
 
     @Option(names = "--engine", defaultValue = "mysql", converter = Demo.EngineConverter.class)
@@ -68,14 +68,14 @@ public final class FailoverBench implements Callable<Integer> {
     @Option(
             names = "--client",
             converter = ClientConverter.class,
-            description = "dns, any, or with redis sentinel (default: dns; with --peer any)")
+            description = "dns, any, or with redis sentinel (default: dns; with --baseline any)")
     private FailoverRun.@Nullable Client client;
 
     @Option(
             names = "--members",
             description =
-                    "servers of the group, 2 to 9 (default: 4; of clusters 2); on two processors each more takes time"
-                            + " from the others")
+                    "members of the group, 2 to 9 (default: 4; 2 for elasticsearch); on two CPUs each extra member slows"
+                            + " the others")
     private @Nullable Integer members;
 
     @Option(
@@ -86,10 +86,10 @@ public final class FailoverBench implements Callable<Integer> {
     private int nodes = 3;
 
     @Option(
-            names = "--own-dns",
+            names = "--embedded-dns",
             description =
-                    "the masters answer for the zone themselves, and the BIND that clients ask copies it from them (default: BIND takes"
-                            + " their updates)")
+                    "the embedded DNS server serves the zone, and clients query a BIND secondary (default: BIND receives"
+                            + " dynamic updates)")
     private boolean embeddedDns;
 
     @Option(names = "--rate", defaultValue = "1000", description = "writes per second (default: ${DEFAULT-VALUE})")
@@ -98,7 +98,7 @@ public final class FailoverBench implements Callable<Integer> {
     @Option(
             names = "--wait",
             paramLabel = "REPLICAS",
-            description = "redis: clients wait after each write until so many replicas have it, and nothing may be lost"
+            description = "redis: clients wait for this many replicas after each write, and a lost write is a failure"
                     + " (default: they don't wait, and lost writes are only counted)")
     private int waitReplicas;
 
@@ -115,13 +115,13 @@ public final class FailoverBench implements Callable<Integer> {
     private Timing.Profile profile = Timing.Profile.NORMAL;
 
     @Option(
-            names = "--peer",
+            names = "--baseline",
             paramLabel = "NAME",
             converter = BaselineConverter.class,
             description = "sentinel: Redis Sentinel then gets the same runs, with down-after-milliseconds 5000, 1000"
-                    + " and 500. Faults last 10 s then, with the client at work until the server has been back for 20 s; in a"
-                    + " partition a second client is beside the primary. script: a program without quorum, leases and"
-                    + " log switches servers of mysql or mariadb by hand: what this machine takes for that alone")
+                    + " and 500. Faults then last 10 s, and the client runs until the server has been back for 20 s; in a"
+                    + " partition a second client is on the primary's side. script: a program without quorum, leases and"
+                    + " log fails over mysql or mariadb directly, which shows the lower bound on this machine")
     private @Nullable Baseline baseline;
 
     private enum Baseline {
@@ -140,11 +140,11 @@ public final class FailoverBench implements Callable<Integer> {
     @Option(
             names = "--watchers",
             paramLabel = "N",
-            description = "afterwards the same while so many people look at the group each second, half of them by the"
-                    + " console and half by hactl watch")
+            description = "repeat the runs while this many clients poll the group every second, half of them like the"
+                    + " console and half like hactl watch")
     private int watchers;
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     /** Reads a client's name. */
@@ -182,7 +182,7 @@ public final class FailoverBench implements Callable<Integer> {
                         TestCluster.GROUP,
                         watchers)) {
                     runWithArbiter(cluster, series, " and " + watchers + " watchers");
-                    System.out.println("the watchers got " + pollers.responses() + " answers");
+                    System.out.println("the watchers got " + pollers.responses() + " responses");
                 }
             }));
         }
@@ -258,18 +258,18 @@ public final class FailoverBench implements Callable<Integer> {
         if (baseline == Baseline.SCRIPT
                 && (!engine.isSql() || fault != Fault.KILL || client == FailoverRun.Client.DNS)) {
             return Optional.of(
-                    "--peer script: switches a killed mysql or mariadb only, for clients that try every member"
-                            + " (must go with --fault kill and --client any)");
+                    "--baseline script: supports only a killed mysql or mariadb primary, and clients that try every member"
+                            + " (requires --fault kill and --client any)");
         }
         if (baseline == Baseline.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
-            return Optional.of("--peer sentinel: keeps redis only (--engine is " + engine.label() + ")");
+            return Optional.of("--baseline sentinel: supports only redis (--engine is " + engine.label() + ")");
         }
         if (baseline == Baseline.SENTINEL && client == FailoverRun.Client.DNS) {
-            return Optional.of("--client dns: Sentinel publishes nothing in DNS (must be any or sentinel with --peer)");
+            return Optional.of("--client dns: Sentinel publishes nothing in DNS (must be any or sentinel with --baseline)");
         }
         if (client == FailoverRun.Client.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
             return Optional.of(
-                    "--client sentinel: only clients of redis ask Sentinels (--engine is " + engine.label() + ")");
+                    "--client sentinel: only redis clients query Sentinels (--engine is " + engine.label() + ")");
         }
         if (nodes < 1 || nodes > 3) {
             return Optional.of("--nodes: " + nodes + " (must be 1 to 3)");
@@ -282,7 +282,7 @@ public final class FailoverBench implements Callable<Integer> {
         }
         if (engine == TestClusterSpec.Engine.ELASTICSEARCH && fault == Fault.PARTITION) {
             return Optional.of(
-                    "--fault partition: the nodes of clusters share this machine (--engine is elasticsearch)");
+                    "--fault partition: not supported, because all nodes share one network namespace (--engine is elasticsearch)");
         }
         return Demo.validateWait(engine, waitReplicas);
     }
@@ -389,7 +389,7 @@ public final class FailoverBench implements Callable<Integer> {
         if (!cluster.api()
                 .awaitRecoveredOrDiverged(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT)) {
             System.out.println("         " + failedServer
-                    + " holds writes that nobody acknowledged, so the arbiter keeps it" + " fenced: it is rebuilt");
+                    + " has errant transactions, so the arbiter keeps it" + " fenced; rebuilding it");
             if (HactlRunner.run(
                             cluster,
                             "rebuild",
@@ -397,7 +397,7 @@ public final class FailoverBench implements Callable<Integer> {
                             failedServer,
                             "--yes",
                             "--reason",
-                            "its history has parted")
+                            "errant transactions")
                     != 0) {
                 throw new IOException("hactl rebuild of " + failedServer + " failed");
             }
@@ -419,7 +419,7 @@ public final class FailoverBench implements Callable<Integer> {
             }
         }
         if (runs < 100) {
-            System.out.println("of " + runs + " runs p99 is the worst one; it takes 100 to be another");
+            System.out.println("of " + runs + " runs p99 equals the maximum; they differ from 100 runs on");
         }
         if (json) {
             System.out.println(new ObjectMapper().writeValueAsString(values));
@@ -434,7 +434,7 @@ public final class FailoverBench implements Callable<Integer> {
         List<FailoverRun.Result> results = series.results;
         Map<String, Object> values = new LinkedHashMap<>();
         values.put("engine", engine.label());
-        values.put("keeper", series.systemName);
+        values.put("system", series.systemName);
         values.put("fault", fault.label());
         values.put("profile", profileName());
         values.put("warm_ups", warmUps());

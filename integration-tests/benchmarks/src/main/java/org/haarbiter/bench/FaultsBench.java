@@ -27,7 +27,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /** Plays stories of faults on real groups, in an order drawn from a seed, and judges each by what the clients saw. */
-@Command(name = "faults", mixinStandardHelpOptions = true, description = "Plays faults on real groups.")
+@Command(name = "faults", mixinStandardHelpOptions = true, description = "Runs fault scenarios on real groups.")
 public final class FaultsBench implements Callable<Integer> {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
@@ -36,13 +36,13 @@ public final class FaultsBench implements Callable<Integer> {
 
     @Option(
             names = "--rounds",
-            description = "stories played, over all engines (default: each usual story once per engine)")
+            description = "number of runs over all engines (default: each default scenario once per engine)")
     private int rounds;
 
-    @Option(names = "--seed", description = "draws the order, and what a story leaves to chance (default: a new one)")
+    @Option(names = "--seed", description = "determines the order and the scenarios' random choices (default: random)")
     private @Nullable Long seed;
 
-    @Option(names = "--story", description = "only this one; may be given more than once", arity = "1")
+    @Option(names = "--scenario", description = "run only this scenario; repeatable", arity = "1")
     private List<String> scenarioNames = new ArrayList<>();
 
     @Option(
@@ -54,7 +54,7 @@ public final class FaultsBench implements Callable<Integer> {
     @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
     private String profile = "normal";
 
-    @Option(names = "--list", description = "lists the stories and ends")
+    @Option(names = "--list", description = "list the scenarios and exit")
     private boolean list;
 
     private int completed;
@@ -78,7 +78,7 @@ public final class FaultsBench implements Callable<Integer> {
                                     .map(TestClusterSpec.Engine::label)
                                     .sorted()
                                     .collect(Collectors.joining(", ", " (", " only)")),
-                    s.runByDefault() ? "" : " (only when asked for by name)"));
+                    s.runByDefault() ? "" : " (runs only with --scenario)"));
             return 0;
         }
         List<FaultScenario> scenarios;
@@ -89,7 +89,7 @@ public final class FaultsBench implements Callable<Integer> {
                             .toList()
                     : scenarioNames.stream().map(FaultScenarios::named).toList();
         } catch (IllegalArgumentException e) {
-            System.err.println("--story: " + e.getMessage());
+            System.err.println("--scenario: " + e.getMessage());
             return CommandLine.ExitCode.USAGE;
         }
         List<TestClusterSpec.Engine> engines =
@@ -98,8 +98,8 @@ public final class FaultsBench implements Callable<Integer> {
         if (engines.isEmpty()) {
             System.err.println(
                     scenarioNames.isEmpty()
-                            ? "--engine: no story is told of it yet (see --list)"
-                            : "--engine: none of the stories " + scenarioNames + " can befall it");
+                            ? "--engine: no scenario supports this engine (see --list)"
+                            : "--engine: none of the scenarios " + scenarioNames + " supports this engine");
             return CommandLine.ExitCode.USAGE;
         }
         if (rounds < 0) {
@@ -123,7 +123,7 @@ public final class FaultsBench implements Callable<Integer> {
             int runs = rounds == 0 ? applicable.size() : (rounds + engines.size() - 1 - i) / engines.size();
             runScenarios(targetEngine, drawScenarios(applicable, runs, random), random, runSeed);
         }
-        System.out.println(completed + " rounds, " + failed + " broken; repeat them with --seed " + runSeed
+        System.out.println(completed + " rounds, " + failed + " failed; reproduce with --seed " + runSeed
                 + " --profile " + profile);
         return failed == 0 ? 0 : 1;
     }
@@ -161,7 +161,7 @@ public final class FaultsBench implements Callable<Integer> {
             try {
                 WorkDirectories.delete(workDir);
             } catch (IOException | UncheckedIOException e) {
-                System.out.println("      " + workDir + " is kept until the end: " + e.getMessage());
+                System.out.println("      " + workDir + " is kept until the benchmark exits: " + e.getMessage());
             }
         }
     }

@@ -42,32 +42,32 @@ public final class FleetBench implements Callable<Integer> {
     private static final Pattern HEAP_USED =
             Pattern.compile("(?:def new|tenured) +generation.* used ([0-9]+)K|garbage-first heap.* used ([0-9]+)K");
 
-    @Option(names = "--groups", defaultValue = "1000", description = "of 4 members each (default: ${DEFAULT-VALUE})")
+    @Option(names = "--groups", defaultValue = "1000", description = "number of groups of 4 members (default: ${DEFAULT-VALUE})")
     private int groups = 1000;
 
     @Option(
             names = "--masters",
             defaultValue = "1",
-            description = "1 or 3; three with 1,000 groups need four processors (default: ${DEFAULT-VALUE})")
+            description = "1 or 3; three with 1,000 groups need four CPUs (default: ${DEFAULT-VALUE})")
     private int masters = 1;
 
     @Mixin
     private LargeFleet.Options options = new LargeFleet.Options();
 
-    @Option(names = "--seconds", defaultValue = "30", description = "seconds measured (default: ${DEFAULT-VALUE})")
+    @Option(names = "--seconds", defaultValue = "30", description = "duration of the measurement (default: ${DEFAULT-VALUE})")
     private int seconds = 30;
 
-    @Option(names = "--runs", defaultValue = "9", description = "of each command (default: ${DEFAULT-VALUE})")
+    @Option(names = "--runs", defaultValue = "9", description = "runs of each command (default: ${DEFAULT-VALUE})")
     private int runs = 9;
 
     @Option(
             names = "--watchers",
             paramLabel = "N",
             description =
-                    "afterwards primaries are killed, a group each, while nobody, one console, and N people look: half of them by the console and half by hactl watch")
+                    "also measure failovers with 0, 1 and N polling clients, half of them like the console and half like hactl watch")
     private int watchers;
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     /** Exits with 0 when it could measure. */
@@ -80,7 +80,7 @@ public final class FleetBench implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (groups < 1 || groups > LargeFleet.MAX_GROUPS || (masters != 1 && masters != 3) || seconds < 1 || runs < 1) {
-            System.err.println("--groups: " + groups + " (must be 1 to 2500: a master takes 10,000 agents); --masters: "
+            System.err.println("--groups: " + groups + " (must be 1 to 2500: a master accepts 10,000 agents); --masters: "
                     + masters + " (must be 1 or 3); --seconds: " + seconds + ", --runs: " + runs
                     + " (must be 1 or more)");
             return CommandLine.ExitCode.USAGE;
@@ -95,7 +95,7 @@ public final class FleetBench implements Callable<Integer> {
             double adoptedSeconds = fleet.start();
             System.out.printf(
                     Locale.ROOT,
-                    "%d groups of %d members, %d master(s), a heartbeat each %d ms: all adopted after %.0f s%n",
+                    "%d groups of %d members, %d master(s), a heartbeat every %d ms: all adopted after %.0f s%n",
                     groups,
                     FakeFleet.MEMBERS,
                     masters,
@@ -143,7 +143,7 @@ public final class FleetBench implements Callable<Integer> {
                     wallSeconds[level] += (System.nanoTime() - startNanos) / 1e9;
                     readSeconds[level] += fleet.metric(1, READ_SECONDS);
                     if (watcherCounts[level] > 0 && !pollers.mostlySucceeded()) {
-                        throw new IOException("the watchers got too few answers");
+                        throw new IOException("the watchers got too few responses");
                     }
                 }
             }
@@ -152,14 +152,14 @@ public final class FleetBench implements Callable<Integer> {
             Distribution.of(outages[level])
                     .print(String.format(
                             Locale.ROOT,
-                            "%3d watchers: m1 takes %3.0f %% of a core, questions %.1f %% of its thread; killed until open",
+                            "%3d watchers: m1 uses %3.0f %% of a core, API reads %.1f %% of its event loop; kill to writable",
                             watcherCounts[level],
                             100 * cpuSeconds[level] / wallSeconds[level],
                             100 * readSeconds[level] / wallSeconds[level]));
         }
         System.out.printf(
                 Locale.ROOT,
-                "questions held the thread that decides %.0f times, %.0f times for more than 5 ms%n",
+                "API reads occupied the event loop %.0f times, %.0f times for more than 5 ms%n",
                 fleet.metric(1, READS) - reads,
                 fleet.metric(1, READS) - fleet.metric(1, FAST_READS) - slowReads);
     }
@@ -188,7 +188,7 @@ public final class FleetBench implements Callable<Integer> {
             long heap = heapMegabytes(pid);
             System.out.printf(
                     Locale.ROOT,
-                    "m%d  %4d MB resident (at most %4d MB)  %4d MB of heap in use  %6.2f %% of a core  %5.1f us a heartbeat%n",
+                    "m%d  %4d MB resident (peak %4d MB)  %4d MB of heap in use  %6.2f %% of a core  %5.1f us per heartbeat%n",
                     i + 1,
                     resident,
                     peak,
@@ -200,7 +200,7 @@ public final class FleetBench implements Callable<Integer> {
                     Map.of(
                             "memory_mb",
                             resident,
-                            "most_memory_mb",
+                            "peak_memory_mb",
                             peak,
                             "heap_mb",
                             heap,
@@ -242,7 +242,7 @@ public final class FleetBench implements Callable<Integer> {
             CommandOutput output = CommandOutput.run(builder);
             millis[run] = (System.nanoTime() - startNanos) / 1e6;
             if (output.exitCode() != 0) {
-                throw new IOException("hactl " + String.join(" ", arguments) + " ended with " + output.exitCode() + ": "
+                throw new IOException("hactl " + String.join(" ", arguments) + " exited with " + output.exitCode() + ": "
                         + output.err());
             }
         }

@@ -26,7 +26,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "growth",
         mixinStandardHelpOptions = true,
-        description = "Measures a master against the size of its fleet.")
+        description = "Measures how one master scales with the number of groups.")
 public final class GrowthBench implements Callable<Integer> {
     private static final int WIDTH = 240;
     private static final int HEIGHT = 150;
@@ -36,13 +36,13 @@ public final class GrowthBench implements Callable<Integer> {
     /** A picture of the fleet is kept for a second at the most. */
     private static final int STATUS_CACHE_MILLIS = 1_100;
 
-    @Option(names = "--groups", split = ",", paramLabel = "N", description = "the sizes (default: 1,10,100,1000,2500)")
+    @Option(names = "--groups", split = ",", paramLabel = "N", description = "numbers of groups (default: 1,10,100,1000,2500)")
     private List<Integer> sizes = List.of(1, 10, 100, 1_000, 2_500);
 
-    @Option(names = "--runs", description = "kills and questions for each size (default: ${DEFAULT-VALUE})")
+    @Option(names = "--runs", description = "kills and API requests per fleet size (default: ${DEFAULT-VALUE})")
     private int runs = 7;
 
-    @Option(names = "--picture", paramLabel = "FILE", description = "draws the figures into this SVG file")
+    @Option(names = "--chart", paramLabel = "FILE", description = "write charts of the results to this SVG file")
     private @Nullable Path chartFile;
 
     @Mixin
@@ -67,7 +67,7 @@ public final class GrowthBench implements Callable<Integer> {
         }
         for (int size : sizes) {
             try (LargeFleet fleet = new LargeFleet(size, 1, options)) {
-                System.err.printf(Locale.ROOT, "%d groups are well after %.0f s%n", size, fleet.start());
+                System.err.printf(Locale.ROOT, "%d groups are healthy after %.0f s%n", size, fleet.start());
                 measure(fleet);
             }
         }
@@ -97,7 +97,7 @@ public final class GrowthBench implements Callable<Integer> {
             fleet.members.revive(group);
             // Or a small fleet's next failover would have to wait.
             fleet.api.awaitPublished(name, LargeFleet.TIMEOUT);
-            fleet.command(new AdminCommand.Ack(name, "bench", "it was meant"));
+            fleet.command(new AdminCommand.Ack(name, "bench", "intended by the benchmark"));
             fleet.awaitHealthy();
             TimeUnit.MILLISECONDS.sleep(STATUS_CACHE_MILLIS);
             explainMillis[run] = timeGet(fleet, "/v1/groups/" + name + "/why");
@@ -105,21 +105,21 @@ public final class GrowthBench implements Callable<Integer> {
         }
         logBytes += fleet.metric(1, "ha_raft_applied_bytes_total");
         add(
-                "a kill until another member is open, ms",
+                "kill to new primary writable, ms",
                 Distribution.of(writableMillis).median());
-        add("a kill until the DNS says so too, ms", Distribution.of(dnsMillis).median());
-        add("log of a failover and the return, KB", logBytes / runs / 1_000);
+        add("kill to DNS updated, ms", Distribution.of(dnsMillis).median());
+        add("Raft log per failover and rejoin, KB", logBytes / runs / 1_000);
         add("one group's `why`, ms", Distribution.of(explainMillis).median());
         add("snapshot, KB", fleet.snapshotBytes() / 1_000.0);
         add(
-                "the picture for `status` and console, ms",
+                "fleet status response, ms",
                 Distribution.of(statusMillis).median());
-        add("that picture over the wire, KB", fleet.get(1, "/v1/status", "gzip").length / 1_000.0);
+        add("fleet status, compressed, KB", fleet.get(1, "/v1/status", "gzip").length / 1_000.0);
         long pid = fleet.master(1).pid();
         double cpuSeconds = -ProcessStats.cpuSeconds(pid);
         TimeUnit.SECONDS.sleep(5);
-        add("the master at rest, % of a core", 100 * (cpuSeconds + ProcessStats.cpuSeconds(pid)) / 5);
-        add("the master's memory, MB", (double) ProcessStats.residentMegabytes(pid));
+        add("idle master CPU, % of a core", 100 * (cpuSeconds + ProcessStats.cpuSeconds(pid)) / 5);
+        add("master memory, MB", (double) ProcessStats.residentMegabytes(pid));
     }
 
     private static double timeGet(LargeFleet fleet, String path) throws IOException {

@@ -22,7 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /** Measures what masters and agents take of a machine while nothing happens, as the kernel counts it. */
-@Command(name = "idle", mixinStandardHelpOptions = true, description = "Measures masters and agents at rest.")
+@Command(name = "idle", mixinStandardHelpOptions = true, description = "Measures the CPU and memory use of idle masters and agents.")
 public final class IdleBench implements Callable<Integer> {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
 
@@ -35,13 +35,13 @@ public final class IdleBench implements Callable<Integer> {
             description = "seconds before measuring (default: ${DEFAULT-VALUE})")
     private int settleSeconds = 90;
 
-    @Option(names = "--seconds", defaultValue = "30", description = "seconds measured (default: ${DEFAULT-VALUE})")
+    @Option(names = "--seconds", defaultValue = "30", description = "duration of the measurement (default: ${DEFAULT-VALUE})")
     private int seconds = 30;
 
     @Option(
             names = "--shared",
             paramLabel = "GROUPS",
-            description = "so many more groups of 3 servers, all served by one agent process (0 to 20)")
+            description = "additional groups of 3 servers, all served by one agent process (0 to 20)")
     private int sharedGroups;
 
     @Option(
@@ -50,7 +50,7 @@ public final class IdleBench implements Callable<Integer> {
             description = "timing profile (default: ${DEFAULT-VALUE})")
     private String profile = "normal";
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     /** Exits with 0 when it could measure. */

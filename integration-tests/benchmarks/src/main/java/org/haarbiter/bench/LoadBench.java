@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "load",
         mixinStandardHelpOptions = true,
-        description = "Crowds a machine with groups and other work, kills primaries, and counts what else goes wrong.")
+        description = "Overloads the machine, kills primaries, and counts needless failovers and other side effects.")
 public final class LoadBench implements Callable<Integer> {
     private static final int MIN_SECONDS = 30;
 
@@ -34,7 +34,7 @@ public final class LoadBench implements Callable<Integer> {
 
     @Option(
             names = "--seconds",
-            description = "for each profile, over all numbers of groups; what starting takes comes on top (default:"
+            description = "duration per profile, divided among the group counts, excluding startup (default:"
                     + " ${DEFAULT-VALUE})",
             defaultValue = "300")
     private int seconds = 300;
@@ -53,25 +53,25 @@ public final class LoadBench implements Callable<Integer> {
     private TestClusterSpec.Engine engine = TestClusterSpec.Engine.MYSQL;
 
     @Option(
-            names = "--neighbours",
-            description = "engine of the further groups (default: ${DEFAULT-VALUE}, which is the lightest)",
+            names = "--extra-engine",
+            description = "engine of the other groups (default: ${DEFAULT-VALUE}, which is the lightest)",
             defaultValue = "redis",
             converter = Demo.EngineConverter.class)
     private TestClusterSpec.Engine extraEngine = TestClusterSpec.Engine.REDIS;
 
-    @Option(names = "--rate", description = "writes a second to the first group", defaultValue = "500")
+    @Option(names = "--rate", description = "writes per second to the first group", defaultValue = "500")
     private int rate = 500;
 
     @Option(
-            names = "--pause",
+            names = "--kill-interval",
             description = "seconds between two kills (default: ${DEFAULT-VALUE})",
             defaultValue = "5")
     private int pauseSeconds = 5;
 
-    @Option(names = "--work", description = "an empty directory for all files, which stay (default: one that passes)")
+    @Option(names = "--work", description = "an empty directory for all files, which are kept (default: a temporary directory)")
     private Path workDir = Path.of("");
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     /** Reads a profile's name. */
@@ -97,7 +97,7 @@ public final class LoadBench implements Callable<Integer> {
                 || extraEngine == TestClusterSpec.Engine.ELASTICSEARCH) {
             System.err.println("--seconds: " + seconds + " (must be at least " + MIN_SECONDS
                     + " for each number of groups); --groups: " + groups
-                    + " (each must be 1 to 50); --pause and --rate must be at least 1; --engine and --neighbours:"
+                    + " (each must be 1 to 50); --kill-interval and --rate must be at least 1; --engine and --extra-engine:"
                     + " mysql, mariadb or redis");
             return CommandLine.ExitCode.USAGE;
         }
@@ -141,7 +141,7 @@ public final class LoadBench implements Callable<Integer> {
         System.out.printf(
                 Locale.ROOT,
                 "%2d groups, %-26s primaries killed %2d, needless switches %d, servers killed by agents %d, leader changes %d,"
-                        + " longest without a write %6.0f ms, stayed down: %s%n",
+                        + " longest outage %6.0f ms, stayed down: %s%n",
                 groups,
                 outcome.system() + ":",
                 outcome.primariesKilled(),
@@ -155,12 +155,12 @@ public final class LoadBench implements Callable<Integer> {
     private static Map<String, Object> row(int groups, OverloadScenario.Outcome outcome) {
         Map<String, Object> row = new LinkedHashMap<>();
         row.put("groups", groups);
-        row.put("keeper", outcome.system());
+        row.put("system", outcome.system());
         row.put("primaries_killed", outcome.primariesKilled());
         row.put("needless_switches", outcome.needlessSwitches());
         row.put("servers_killed_by_agents", outcome.killedByAgents());
         row.put("leader_changes", outcome.leaderChanges());
-        row.put("longest_without_write_ms", outcome.maxOutageMillis());
+        row.put("max_outage_ms", outcome.maxOutageMillis());
         row.put("stayed_down", outcome.downGroups());
         return row;
     }

@@ -27,7 +27,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Strikes a large fleet, and measures how long its groups go without writes. */
-@Command(name = "storm", mixinStandardHelpOptions = true, description = "Strikes many groups at once.")
+@Command(name = "mass-failure", mixinStandardHelpOptions = true, description = "Injects faults into many groups at once.")
 public final class MassFailureBench implements Callable<Integer> {
     private static final String LOST_SITE = "north";
     private static final int LOST_MASTER = 1 + LoopbackMasters.SITES.indexOf(LOST_SITE);
@@ -53,7 +53,7 @@ public final class MassFailureBench implements Callable<Integer> {
         UPGRADE
     }
 
-    @Option(names = "--groups", description = "of 4 members each, 40 to 1500 (default: ${DEFAULT-VALUE})")
+    @Option(names = "--groups", description = "number of groups of 4 members, 40 to 1500 (default: ${DEFAULT-VALUE})")
     public int groups = 1_000;
 
     @Option(
@@ -67,12 +67,12 @@ public final class MassFailureBench implements Callable<Integer> {
             names = "--masters",
             paramLabel = "1|3",
             description =
-                    "1 is for kills alone, and leaves the leader more of a small machine (default: ${DEFAULT-VALUE})")
+                    "3, or 1 with --fault kills to leave the leader more CPU on a small machine (default: ${DEFAULT-VALUE})")
     private int masters = 3;
 
     @Option(
             names = "--sentinel",
-            description = "instead, Redis Sentinel keeps so many groups of real Redis servers, and gets the kills")
+            description = "run the kills against Redis Sentinel instead, with this many groups of real Redis servers")
     private boolean sentinel;
 
     @Mixin
@@ -105,7 +105,7 @@ public final class MassFailureBench implements Callable<Integer> {
         try (LargeFleet fleet = new LargeFleet(groups, masters, options)) {
             System.out.printf(
                     Locale.ROOT,
-                    "%d groups of %d members start at once, with %d master(s) and a heartbeat each %d ms: all are well after %.1f s%n",
+                    "%d groups of %d members start at once, with %d master(s) and a heartbeat every %d ms: all are healthy after %.1f s%n",
                     groups,
                     FakeFleet.MEMBERS,
                     masters,
@@ -133,14 +133,14 @@ public final class MassFailureBench implements Callable<Integer> {
         long needlessSwitches = sumEpochs(fleet) - before - expectedSwitches;
         System.out.println(
                 "  " + needlessSwitches + " needless switches; " + (fleet.members.expiredLeases() - expiredLeases)
-                        + " leases ran out, which peers would have had to extend");
+                        + " leases expired that peers would have had to renew");
         return needlessSwitches;
     }
 
     /** The sum of all groups' epochs, which each switch raises by one. */
     private static long sumEpochs(LargeFleet fleet) throws IOException, InterruptedException {
         long[] sum = new long[1];
-        fleet.await("a leader answers", () -> {
+        fleet.await("a leader responds", () -> {
             StatusView status = fleet.api.status();
             sum[0] = status == null
                     ? -1
@@ -162,7 +162,7 @@ public final class MassFailureBench implements Callable<Integer> {
                     FakeAgent.name(group),
                     new PolicyPatch(null, null, null, null, 1L, null),
                     "bench",
-                    "it matters most"));
+                    "most important group"));
         }
         fleet.transferLeadership(LOST_MASTER);
         fleet.awaitHealthy();
@@ -174,7 +174,7 @@ public final class MassFailureBench implements Callable<Integer> {
                 fleet.awaitOutages(fleet.members.loseSite(LOST_SITE), group -> lossNanos);
         System.out.println("a site is lost with the leader and " + affected.size() + " primaries");
         print("all", affected, outages);
-        print("the important", important, outages);
+        print("important", important, outages);
         return affected.size();
     }
 
@@ -184,11 +184,11 @@ public final class MassFailureBench implements Callable<Integer> {
         Distribution.of(selected.stream()
                         .mapToDouble(LargeFleet.Outage::writableMillis)
                         .toArray())
-                .print("  %-14s open ".formatted(label));
+                .print("  %-14s writable".formatted(label));
         Distribution.of(selected.stream()
                         .mapToDouble(LargeFleet.Outage::dnsMillis)
                         .toArray())
-                .print("  %-14s named".formatted(label));
+                .print("  %-14s in DNS  ".formatted(label));
     }
 
     private int killPrimaries(LargeFleet fleet) throws IOException, InterruptedException {
@@ -223,10 +223,10 @@ public final class MassFailureBench implements Callable<Integer> {
         // The primaries go home, so that a lost site finds the fleet as it began.
         for (int group : victims) {
             String name = FakeAgent.name(group);
-            fleet.command(new AdminCommand.Switchover(name, name + "-1", 0, 0, "bench", "back home"));
+            fleet.command(new AdminCommand.Switchover(name, name + "-1", 0, 0, "bench", "failback"));
         }
         fleet.await(
-                "the primaries are home",
+                "the primaries are in their home sites",
                 () -> fleet.countGroups(group ->
                                 group.primary().endsWith("-1") && group.state().equals("ok"))
                         == groups);
@@ -236,9 +236,9 @@ public final class MassFailureBench implements Callable<Integer> {
     private int joinMaster(LargeFleet fleet) throws IOException, InterruptedException {
         int number = 4;
         fleet.restart(number, "join: true\n");
-        fleet.await("m4 answers", () -> fleet.respondsOk(number, "/health"));
+        fleet.await("m4 responds", () -> fleet.respondsOk(number, "/health"));
         long startNanos = System.nanoTime();
-        fleet.command(new AdminCommand.AddMaster(LargeFleet.raftAddress(number), "bench", "one more"));
+        fleet.command(new AdminCommand.AddMaster(LargeFleet.raftAddress(number), "bench", "add a master"));
         double secondsToVote = (System.nanoTime() - startNanos) / 1e9;
         fleet.await("m4 has all groups", () -> knowsAllGroups(fleet, number));
         System.out.printf(
@@ -246,7 +246,7 @@ public final class MassFailureBench implements Callable<Integer> {
                 "a master joins: it votes after %.1f s, and shows all groups after %.1f s%n",
                 secondsToVote,
                 (System.nanoTime() - startNanos) / 1e9);
-        fleet.command(new AdminCommand.RemoveMaster(LargeFleet.raftAddress(number), "bench", "it has shown it"));
+        fleet.command(new AdminCommand.RemoveMaster(LargeFleet.raftAddress(number), "bench", "the join is measured"));
         fleet.stop(number);
         return 0;
     }
@@ -263,7 +263,7 @@ public final class MassFailureBench implements Callable<Integer> {
         for (int number = 1; number <= 3; number++) {
             int master = number;
             fleet.restart(master, "");
-            fleet.await("m" + master + " hears all agents", () -> {
+            fleet.await("m" + master + " receives heartbeats from all agents", () -> {
                 StatusView status = fleet.api.localStatus(LargeFleet.adminAddress(master));
                 return status != null
                         && status.groups().stream()

@@ -28,7 +28,7 @@ import picocli.CommandLine.Option;
  * Measures how soon the masters have a leader, and whether they keep it. The processes are those of a whole arena, with servers and
  * agents. The masters' state is read from their admin API every few milliseconds.
  */
-@Command(name = "masters", mixinStandardHelpOptions = true, description = "Times elections, and counts false alarms.")
+@Command(name = "masters", mixinStandardHelpOptions = true, description = "Times leader elections, and counts needless leader changes under CPU load.")
 public final class MastersBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long POLL_NANOS = 2_000_000;
@@ -40,14 +40,14 @@ public final class MastersBench implements Callable<Integer> {
 
     @Option(
             names = "--load-seconds",
-            description = "how long all processors are kept busy; 0 for not at all (default: ${DEFAULT-VALUE})",
+            description = "duration of the CPU load; 0 skips it (default: ${DEFAULT-VALUE})",
             defaultValue = "180")
     private int loadSeconds = 180;
 
     @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
     private String profile = "normal";
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     /** Exits with 0 when no leader was deposed under load. */
@@ -115,7 +115,7 @@ public final class MastersBench implements Callable<Integer> {
         cluster.master(masters.get(0)).start();
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (cluster.api().localStatus(cluster.masters().adminAddress(masters.get(0))) == null) {
-            pauseOrTimeOut(POLL_NANOS, deadline, masters.get(0) + " answers");
+            pauseOrTimeOut(POLL_NANOS, deadline, masters.get(0) + " responses");
         }
         long startNanos = System.nanoTime();
         cluster.master(masters.get(1)).start();
@@ -196,7 +196,7 @@ public final class MastersBench implements Callable<Integer> {
         }
         Leadership after = awaitLeadership(cluster);
         System.out.printf(
-                "%d busy loops for %d s: leader %s in term %d before, %s in term %d after; %d looks found no agreement%n",
+                "%d busy loops for %d s: leader %s in term %d before, %s in term %d after; %d polls found no agreed leader%n",
                 loops, loadSeconds, before.leader(), before.term(), after.leader(), after.term(), disagreements);
         return after.term() - before.term();
     }
@@ -223,7 +223,7 @@ public final class MastersBench implements Callable<Integer> {
         values.put("profile", profile);
         values.put("runs", runs);
         values.put("first_leader_ms", summarize("first leader after the second master's start", coldStartMillis));
-        values.put("next_leader_ms", summarize("next leader after the leader's death", reelectionMillis));
+        values.put("next_leader_ms", summarize("next leader after the leader is killed", reelectionMillis));
         values.put("load_seconds", loadSeconds);
         values.put("leader_changes_under_load", changes);
         System.out.printf("leader changes under full load in %d s: %d%n", loadSeconds, changes);

@@ -40,7 +40,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "member",
         mixinStandardHelpOptions = true,
-        description = "Measures the member service beside bare clients of the same servers.")
+        description = "Measures the member service against direct clients of the same servers.")
 public final class MemberBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int FAULT_RUN_SECONDS = 12;
@@ -78,7 +78,7 @@ public final class MemberBench implements Callable<Integer> {
             defaultValue = "16,1000")
     private List<Integer> shards = List.of();
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     private final ObjectMapper mapper = new ObjectMapper();
@@ -155,11 +155,11 @@ public final class MemberBench implements Callable<Integer> {
             primary.start();
             FailoverBench.awaitRecovered(fleet.cluster(), primary.name());
             System.out.printf(
-                    "run %d: %.0f ms for the service's clients, %.0f ms for bare ones%n",
+                    "run %d: %.0f ms for the service's clients, %.0f ms for direct clients%n",
                     run + 1, serviceMillis[run], directMillis[run]);
         }
-        reportDistribution("without a binding, kill -9", "service_outage_ms", serviceMillis);
-        reportDistribution("without a bare write at the same time", "direct_outage_ms", directMillis);
+        reportDistribution("service outage after kill -9", "service_outage_ms", serviceMillis);
+        reportDistribution("direct client outage in the same runs", "direct_outage_ms", directMillis);
     }
 
     private void reportDistribution(String label, String name, double[] millis) {
@@ -204,25 +204,25 @@ public final class MemberBench implements Callable<Integer> {
         double transactionCpu = measureTransactions(primary, transactions);
         double cpuPerBinding = (cpuAfterBindings[0] - cpuAtStart[0]) / Math.max(1, bindings);
         reportCost(
-                "MySQL, for a binding or its end",
+                "MySQL, per bind or unbind",
                 "mysql_ms_per_binding",
                 cpuAfterBindings[0] - cpuAtStart[0],
                 bindings);
-        reportCost("MySQL, for a bare insert", "mysql_ms_per_insert", cpuAfterInserts - cpuAfterReads, writes);
-        reportCost("MySQL, for a bare transaction", "mysql_ms_per_transaction", transactionCpu, transactions);
+        reportCost("MySQL, per direct insert", "mysql_ms_per_insert", cpuAfterInserts - cpuAfterReads, writes);
+        reportCost("MySQL, per direct transaction", "mysql_ms_per_transaction", transactionCpu, transactions);
         reportCost(
-                "MySQL, for a member that is read",
+                "MySQL, per member read",
                 "mysql_ms_per_read",
                 cpuAfterReads - cpuAfterBindings[0] - cpuPerBinding * countSuccesses(workDir.resolve("ledger")),
                 reads);
-        reportCost("MySQL, for a bare select", "mysql_ms_per_select", cpuAfterSelects - cpuAfterInserts, selects);
+        reportCost("MySQL, per direct select", "mysql_ms_per_select", cpuAfterSelects - cpuAfterInserts, selects);
         reportCost(
-                "the service, for a binding or its end",
+                "the service, per bind or unbind",
                 "service_ms_per_binding",
                 cpuAfterBindings[1] - cpuAtStart[1],
                 bindings);
         reportCost(
-                "the service, for a member that is read",
+                "the service, per member read",
                 "service_ms_per_read",
                 serviceCpuAfterReads
                         - cpuAfterBindings[1]
@@ -271,7 +271,7 @@ public final class MemberBench implements Callable<Integer> {
     private void reportCost(String label, String name, double seconds, int count) {
         double millis = 1_000 * seconds / Math.max(1, count);
         results.put(name, millis);
-        System.out.printf("%-40s %.2f ms of processor time (%d in all)%n", label, millis, count);
+        System.out.printf("%-40s %.2f ms of CPU time (%d operations)%n", label, millis, count);
     }
 
     /** Measures the latencies of all services at the same time, so that other work on this machine slows all of them alike. */
@@ -305,7 +305,7 @@ public final class MemberBench implements Callable<Integer> {
             for (int i = 0; i < shards.size(); i++) {
                 results.put("shards_" + shards.get(i), reports.get(i));
                 System.out.printf(
-                        "%-40s half of the bindings within %d ms, 99 of 100 within %d ms; %d threads, %d MB%n",
+                        "%-40s bind latency p50 %d ms, p99 %d ms; %d threads, %d MB%n",
                         shards.get(i) + " shards",
                         reports.get(i).path("p50Millis").asLong(),
                         reports.get(i).path("p99Millis").asLong(),
@@ -331,7 +331,7 @@ public final class MemberBench implements Callable<Integer> {
             while (!server.queryAsRoot("SELECT GTID_SUBSET('" + executed + "', @@GLOBAL.gtid_executed)")
                     .equals("1")) {
                 if (System.nanoTime() - deadline > 0) {
-                    throw new IOException(server.name() + " hasn't made all tables within "
+                    throw new IOException(server.name() + " has not created all tables within "
                             + CATCH_UP_TIMEOUT.toMinutes() + " minutes (try fewer --shards)");
                 }
                 LockSupport.parkNanos(500_000_000);

@@ -13,6 +13,8 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
@@ -48,6 +50,9 @@ final class OverloadScenario implements AutoCloseable {
     private static final int EXTRA_GROUP_RATE = 20;
     private static final long POLL_NANOS = 100_000_000;
     private static final long RESTART_NANOS = 1_000_000_000;
+
+    /** Matches the level and logger of a log line: the only warning of {@link ExitHandler} is that it kills the server. */
+    private static final Pattern AGENT_KILL = Pattern.compile(" WARN\\w* \\S*" + ExitHandler.class.getSimpleName());
 
     /** The longest time from a kill to its switch. A later switch has nothing to do with the kill. */
     private static final long MAX_SWITCH_DELAY_MILLIS = 30_000;
@@ -109,6 +114,10 @@ final class OverloadScenario implements AutoCloseable {
             this.target = target;
             this.client = client;
             this.rate = rate;
+        }
+
+        boolean isManagedByArbiter() {
+            return !(target instanceof WriteWorkload.Sentinels);
         }
 
         void startWriting() {
@@ -193,7 +202,7 @@ final class OverloadScenario implements AutoCloseable {
         while (view == null || !ArbiterApi.isRecovered(view, group.servers.size())) {
             if (System.nanoTime() - deadline > 0) {
                 throw new IllegalStateException(
-                        group.name + " isn't whole after " + START_TIMEOUT.toSeconds() + " s: " + view);
+                        group.name + " has not recovered after " + START_TIMEOUT.toSeconds() + " s: " + view);
             }
             restartExitedServers();
             pollGroups();
@@ -282,7 +291,7 @@ final class OverloadScenario implements AutoCloseable {
     }
 
     private boolean toleratesFailure(LoadedGroup group) {
-        if (!group.system.startsWith("arbiter")) {
+        if (!group.isManagedByArbiter()) {
             return true;
         }
         GroupView view = cluster.api().group(group.name);
@@ -341,7 +350,7 @@ final class OverloadScenario implements AutoCloseable {
     /** Records the switches while the log still shows them, and has members rebuilt that hold unacknowledged writes. */
     private void pollGroups() throws IOException {
         for (LoadedGroup group : groups) {
-            if (!group.system.startsWith("arbiter")) {
+            if (!group.isManagedByArbiter()) {
                 continue;
             }
             for (SwitchView switchView : cluster.api().switches(group.name)) {
@@ -354,7 +363,7 @@ final class OverloadScenario implements AutoCloseable {
                 if (view != null && needsRebuild(member) && rebuilt.add(member.name() + "@" + view.epoch())) {
                     cluster.api()
                             .command(new AdminCommand.Rebuild(
-                                    group.name, member.name(), null, 0, "bench", "it has parted"));
+                                    group.name, member.name(), null, 0, "bench", "errant transactions"));
                 }
             }
         }
@@ -373,7 +382,7 @@ final class OverloadScenario implements AutoCloseable {
         long newest = 0;
         while (newest == 0) {
             if (System.nanoTime() - deadline > 0) {
-                throw new IOException("no master tells its term within " + RECOVERY_TIMEOUT.toSeconds() + " s");
+                throw new IOException("no master reported its term within " + RECOVERY_TIMEOUT.toSeconds() + " s");
             }
             LockSupport.parkNanos(100_000_000);
             for (String master : cluster.masters().names()) {
@@ -402,7 +411,7 @@ final class OverloadScenario implements AutoCloseable {
                 groups.stream().map(group -> group.system).distinct().toList()) {
             List<LoadedGroup> systemGroups =
                     groups.stream().filter(group -> group.system.equals(system)).toList();
-            boolean isArbiter = system.startsWith("arbiter");
+            boolean isArbiter = systemGroups.get(0).isManagedByArbiter();
             int needlessSwitches = 0;
             int killed = 0;
             double maxOutageMillis = 0;
@@ -464,7 +473,7 @@ final class OverloadScenario implements AutoCloseable {
         for (DatabaseServer server : group.servers) {
             for (String line : lines(
                     cluster.spec().workDir().resolve("agent-" + server.name()).resolve("log"))) {
-                if (line.contains("killing the server, process")) {
+                if (AGENT_KILL.matcher(line).find()) {
                     count++;
                     System.out.println("  killed: " + server.name() + ": " + line);
                 }

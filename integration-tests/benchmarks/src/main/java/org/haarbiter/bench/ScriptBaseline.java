@@ -90,7 +90,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
             node.engine.onExit((instance, evidence) -> baseline.onExit(node));
             baseline.nodes.put(server.name(), node);
         }
-        Thread prober = new Thread(baseline::probeLoop, "script-looks");
+        Thread prober = new Thread(baseline::probeLoop, "script-poll");
         prober.setDaemon(true);
         prober.start();
         baseline.awaitRunning();
@@ -146,8 +146,8 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         while (!condition.isMet()) {
             String problem = failure;
             if (problem != null || System.nanoTime() - deadline > 0) {
-                throw new IOException("by hand: "
-                        + (problem == null ? "not in time: " + description + "; " + describeStates() : problem));
+                throw new IOException("script: "
+                        + (problem == null ? "timed out: " + description + "; " + describeStates() : problem));
             }
             LockSupport.parkNanos(1_000_000);
         }
@@ -257,13 +257,13 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
 
     @Override
     public String label() {
-        return "by hand";
+        return "baseline script";
     }
 
     @Override
     public DatabaseServer awaitRecovered(Duration timeout) throws IOException {
         await(
-                "the others follow " + primary,
+                "the others replicate from " + primary,
                 timeout,
                 () -> nodes.values().stream().allMatch(node -> {
                     Observation observation = node.observation;
@@ -278,7 +278,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
 
     @Override
     public DatabaseServer awaitSettled(Duration timeout) throws IOException {
-        await("the primary is open", timeout, () -> node(primary).server.isAlive());
+        await("the primary is writable", timeout, () -> node(primary).server.isAlive());
         return node(primary).server;
     }
 
@@ -289,7 +289,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
 
     @Override
     public void switchOver() {
-        throw new UnsupportedOperationException("by hand nobody switches as planned here");
+        throw new UnsupportedOperationException("the baseline script does not support switchovers");
     }
 
     @Override

@@ -33,7 +33,7 @@ public final class SiteLossBench implements Callable<Integer> {
     @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
     private String profile = "normal";
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     /** Exits with 0 when every group took writes again. */
@@ -52,11 +52,11 @@ public final class SiteLossBench implements Callable<Integer> {
         SiteLossScenario.Outcome outcome =
                 SiteLossScenario.run(groups, WorkDirectories.createTemporary("ha-arbiter-bench-"), profile, "");
         System.out.println("conditions: profile " + profile + ", first failover of new processes, servers in memory");
-        outcome.messages().forEach(message -> System.out.println("the leader said: " + message));
+        outcome.messages().forEach(message -> System.out.println("the leader reported: " + message));
         Distribution writeRecovery = Distribution.of(
                 outcome.writeMillis().stream().mapToDouble(Double::doubleValue).toArray());
-        writeRecovery.print(groups + " groups acknowledge writes again, from the loss");
-        System.out.printf("%d names show the new primaries after %.1f ms%n", groups, outcome.dnsMillis());
+        writeRecovery.print(groups + " groups acknowledge writes again, measured from the site loss");
+        System.out.printf("%d DNS names resolve to the new primaries after %.1f ms%n", groups, outcome.dnsMillis());
         if (json) {
             Map<String, Object> values = new LinkedHashMap<>();
             values.put("groups", groups);

@@ -60,7 +60,7 @@ final class ZoneTransferCheck {
         DnsServerSettings settings = new DnsServerSettings(
                 defaults.listen(),
                 1,
-                "trial",
+                "bench",
                 new TreeMap<>(Map.of(DnsTestZone.ZONE, zoneSettings)),
                 new TreeMap<>(Map.of("k1", new TsigKey("k1", "hmac-sha256", SECRET))),
                 defaults.rateLimit(),
@@ -81,7 +81,7 @@ final class ZoneTransferCheck {
             }
             for (Secondary secondary : secondaries) {
                 check.accept(
-                        secondary.name() + " as a secondary copies the zone of 4,000 names, signed (AXFR, TSIG)",
+                        secondary.name() + " as a secondary transfers the zone of 4,000 names, signed (AXFR, TSIG)",
                         awaitSerial(() -> serial(secondary) == 1, secondary, 1));
             }
             long fullTransfers = server.metrics().transfers().full();
@@ -99,17 +99,17 @@ final class ZoneTransferCheck {
             }
             long extraFullTransfers = server.metrics().transfers().full() - fullTransfers;
             check.accept(
-                    "the changes went as changes (IXFR)",
+                    "the changes were transferred incrementally (IXFR)",
                     extraFullTransfers == 0
                             ? null
-                            : extraFullTransfers + " whole zones were sent again (must be none)");
+                            : extraFullTransfers + " further full transfers (must be none)");
             // By itself, and last: it copies the whole zone at each change.
             Secondary powerDnsSecondary = powerDns(workDir.resolve("powerdns-secondary"), powerDns, primary);
             secondaries.add(powerDnsSecondary);
             powerDnsSecondary.process().start();
             server.serve(contents.next(lastSerial + 1).build());
             check.accept(
-                    "PowerDNS as a secondary copies the zone, signed (AXFR, TSIG)",
+                    "PowerDNS as a secondary transfers the zone, signed (AXFR, TSIG)",
                     awaitSerial(() -> serial(powerDnsSecondary) == lastSerial + 1, powerDnsSecondary, lastSerial + 1));
             server.serve(contents.next(lastSerial + 2).build());
             for (Secondary secondary : secondaries) {

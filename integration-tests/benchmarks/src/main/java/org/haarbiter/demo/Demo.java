@@ -33,7 +33,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "demo",
         mixinStandardHelpOptions = true,
-        description = "Kills a real primary and shows what becomes of it.")
+        description = "Injects a fault into a real primary and shows the failover.")
 public final class Demo implements Callable<Integer> {
     private static final int WRITES_PER_SECOND = 1_000;
     /** The write rate for clusters. All nodes share this machine's processors with the client. */
@@ -67,10 +67,10 @@ public final class Demo implements Callable<Integer> {
     @Option(
             names = "--wait",
             paramLabel = "REPLICAS",
-            description = "redis: the client waits after each write until so many replicas have it")
+            description = "redis: the client waits for this many replicas after each write")
     private int waitReplicas;
 
-    @Option(names = "--json", description = "the last line is one JSON object")
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
     @Option(names = "--keep", description = "leave everything running until Ctrl-C")
@@ -111,11 +111,11 @@ public final class Demo implements Callable<Integer> {
             return 1;
         }
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
-        log("everything's files are in " + workDir);
+        log("work directory: " + workDir);
         boolean elasticsearch = engine == TestClusterSpec.Engine.ELASTICSEARCH;
         if (elasticsearch && separateHosts) {
             System.err.println(
-                    "--fault partition: can't be shown with elasticsearch yet, whose nodes share this machine");
+                    "--fault partition: not supported with elasticsearch, whose nodes share one network namespace");
             return CommandLine.ExitCode.USAGE;
         }
         int rate = elasticsearch ? DOCUMENTS_PER_SECOND : WRITES_PER_SECOND;
@@ -172,7 +172,7 @@ public final class Demo implements Callable<Integer> {
                     new ArbiterSystem(cluster),
                     new FailoverRun.Spec(
                             fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), rate, 1, Duration.ZERO));
-            log("the switch and its time without writes, as the arbiter logged them:");
+            log("the switch and its write outage, as the arbiter logged them:");
             hactl(cluster, "log", TestCluster.GROUP, "--limit", "1");
             log("the group now:");
             hactl(cluster, "group", "show", TestCluster.GROUP);
@@ -182,12 +182,12 @@ public final class Demo implements Callable<Integer> {
                         + " one that writes with WAIT 1 doesn't (--wait 1)");
             }
             if (engine == TestClusterSpec.Engine.REDIS) {
-                log("clients of Redis Sentinel ask any of "
+                log("Sentinel clients can query any of "
                         + cluster.masters().sentinelAddresses().stream().map(HostPort::toString).collect(Collectors.joining(", "))
                         + " for the primary of " + TestCluster.GROUP);
             }
             if (keep) {
-                keepRunning(cluster, workDir.resolve("mend"));
+                keepRunning(cluster, workDir.resolve("repair"));
             }
             if (json) {
                 System.out.println(new ObjectMapper().writeValueAsString(asJson(result)));
@@ -226,7 +226,7 @@ public final class Demo implements Callable<Integer> {
                 .forEach((phase, millis) -> System.out.printf(Locale.ROOT, "      %-28s %8.1f%n", phase, millis));
         System.out.printf(
                 Locale.ROOT,
-                "==> %s -> %s: the client was without an acknowledged write for %.1f ms; %d writes acknowledged, %d lost; "
+                "==> %s -> %s: the client's write outage was %.1f ms; %d writes acknowledged, %d lost; "
                         + "two writers for %.1f ms%n",
                 result.from(),
                 result.to(),
@@ -262,17 +262,17 @@ public final class Demo implements Callable<Integer> {
         System.out.println("      export HA_MASTERS=" + cluster.api().addresses());
         System.out.println("      scripts/hactl status");
         System.out.println("      scripts/hactl why " + TestCluster.GROUP);
-        System.out.println("      touch " + repairFile + "    # starts the servers that have ended");
+        System.out.println("      touch " + repairFile + "    # starts the servers that have exited");
         log("the console: " + consoleUrl(cluster));
         while (true) {
             Thread.sleep(REPAIR_POLL_MILLIS);
             if (Files.deleteIfExists(repairFile)) {
-                log("starting the servers that have ended, and rebuilding those that need it");
+                log("starting the servers that have exited, and rebuilding those that need it");
                 try {
                     cluster.recover(START_TIMEOUT);
-                    log("the group is whole");
+                    log("the group has recovered");
                 } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
-                    log("the group isn't whole (scripts/hactl why " + TestCluster.GROUP + " says more): "
+                    log("the group has not recovered (scripts/hactl why " + TestCluster.GROUP + " shows the reason): "
                             + e.getMessage());
                 }
             }

@@ -25,7 +25,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "demo",
         mixinStandardHelpOptions = true,
-        description = "Strikes below a service that binds accounts to members, and judges what its clients were told.")
+        description = "Injects a fault under the member service, and verifies the responses that its clients received.")
 public final class MemberDemo implements Callable<Integer> {
     private static final int SECONDS = 20;
     private static final String LOST_SITE = "south";
@@ -81,9 +81,9 @@ public final class MemberDemo implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
-        Demo.log("everything's files are in " + workDir);
+        Demo.log("work directory: " + workDir);
         Demo.log(
-                "starting BIND, 3 masters, 2 groups of 3 MySQL servers for the members, 3 Redis servers in each of two centres, 2 Elasticsearch"
+                "starting BIND, 3 masters, 2 groups of 3 MySQL servers for the members, 3 Redis servers in each of two sites, 2 Elasticsearch"
                         + " clusters, an agent beside each, RocketMQ with 2 brokers, and the service (takes two to three minutes on two cores)");
         int exitCode;
         TestClusterSpec.Layout layout = switch (fault) {
@@ -108,13 +108,13 @@ public final class MemberDemo implements Callable<Integer> {
      */
     private String injectFault(MemberFleet fleet, @Nullable ChildProcess broker) throws IOException {
         if (broker != null) {
-            Demo.log("kill -9 of the broker that takes messages");
+            Demo.log("kill -9 of the master broker");
             broker.kill9();
             return "the broker";
         }
         if (fault == Target.SITE) {
             String primary = fleet.primary().name();
-            Demo.log("the " + LOST_SITE + " is cut off, with " + primary);
+            Demo.log("the " + LOST_SITE + " is partitioned, with " + primary);
             fleet.cutSite(LOST_SITE);
             return "the " + LOST_SITE + " with " + primary;
         }
@@ -124,7 +124,7 @@ public final class MemberDemo implements Callable<Integer> {
             default -> fleet.primary();
         };
         if (fault == Target.PARTITION) {
-            Demo.log("the host of " + victim.name() + " is cut off");
+            Demo.log("the host of " + victim.name() + " is partitioned");
             fleet.cluster().servers().setIsolated(victim.name(), true);
             return victim.name();
         }
@@ -140,7 +140,7 @@ public final class MemberDemo implements Callable<Integer> {
     private int run(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
         fleet.warmUp();
         if (fault == Target.SITE) {
-            Demo.log("the primary goes to the south, which will be lost");
+            Demo.log("move the primary to the site that will be lost");
             fleet.movePrimaryTo(LOST_SITE);
         }
         fleet.cluster().api().awaitStable();
@@ -179,15 +179,15 @@ public final class MemberDemo implements Callable<Integer> {
             HactlRunner.run(fleet.cluster(), "log", group, "--limit", "1");
         }
         if (fault == Target.PARTITION || fault == Target.SITE) {
-            Demo.log("the network is whole again");
+            Demo.log("the partition is healed");
             fleet.cluster().topology().network().healAll();
         }
         if (fault == Target.ELASTICSEARCH) {
-            Demo.log(victim + " is started again, and gets from the stream what it lacks");
+            Demo.log(victim + " is restarted, and catches up from the stream");
             fleet.restartCluster(victim);
         }
         CommandOutput verification = fleet.runCommand("verify", "--wait", "60", "--ledger", ledger);
-        Demo.log(victim + " struck: " + verification.combined().strip());
+        Demo.log(victim + " failed: " + verification.combined().strip());
         if (keep) {
             String hostPrefix = String.join(" ", fleet.cluster().topology().clientHost().commandPrefix());
             Demo.log("everything is left running. Open " + Demo.consoleUrl(fleet.cluster())
@@ -202,7 +202,7 @@ public final class MemberDemo implements Callable<Integer> {
             System.out.println("      scripts/hactl status");
             System.out.println("      scripts/member load --url " + fleet.url() + " --ledger ledger");
             System.out.println("      scripts/member --config " + fleet.settings() + " verify --ledger ledger");
-            Demo.log("Ctrl-C ends it");
+            Demo.log("press Ctrl-C to stop");
             new CountDownLatch(1).await();
         }
         return loadOutput.exitCode() == 0 && verification.exitCode() == 0 ? 0 : 1;

@@ -88,7 +88,7 @@ class FloodTest {
                     .as("longest time without an acknowledged write, in ms")
                     .isLessThan(LEASE_MILLIS);
             arbiter.awaitPrimary();
-            assertThat(arbiter.group().epoch()).as("no switch was made").isEqualTo(epoch);
+            assertThat(arbiter.group().epoch()).as("no switch happened").isEqualTo(epoch);
             assertThat(arbiter.rejectedCount(leader, "agents", "protocol")).isPositive();
             assertThat(arbiter.rejectedCount(leader, "agents", "rate")).isPositive();
             assertThat(arbiter.rejectedCount(leader, "raft", "protocol")).isPositive();

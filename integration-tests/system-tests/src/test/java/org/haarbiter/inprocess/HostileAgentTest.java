@@ -46,7 +46,7 @@ class HostileAgentTest {
             }
             assertThat(writes).as("acknowledged meanwhile").isGreaterThan(100);
             assertThat(arbiter.errors).isEmpty();
-            assertThat(arbiter.group().epoch()).as("no switch was made").isEqualTo(epoch);
+            assertThat(arbiter.group().epoch()).as("no switch happened").isEqualTo(epoch);
         }
     }
 

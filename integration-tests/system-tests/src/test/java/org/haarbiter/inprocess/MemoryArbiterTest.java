@@ -45,7 +45,7 @@ class MemoryArbiterTest {
         assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
         arbiter.server("a").restart();
         arbiter.await(
-                "the old primary to follow",
+                "the old primary to replicate",
                 () -> arbiter.server("a").payloads().containsAll(acknowledged));
     }
 
@@ -100,7 +100,7 @@ class MemoryArbiterTest {
         assertThat(arbiter.server("c").payloads()).containsAll(acknowledged);
         acknowledged.addAll(write("c", 20));
         arbiter.await(
-                "the old primary to follow",
+                "the old primary to replicate",
                 () -> arbiter.server("a").payloads().containsAll(acknowledged));
         arbiter.await(
                 "every step of epoch 2 on every master",
@@ -120,7 +120,7 @@ class MemoryArbiterTest {
         List<String> acknowledged = write("a", 20);
         arbiter.command(new AdminCommand.Fence(MemoryArbiter.GROUP, "b", 0, "me@here", "its disk is replaced"));
         arbiter.await(
-                "it to count no more", () -> eventKinds(arbiter.awaitLeader()).contains("member-out-of-sync"));
+                "it to stop counting", () -> eventKinds(arbiter.awaitLeader()).contains("member-out-of-sync"));
         acknowledged.addAll(write("a", 20));
         assertThat(arbiter.server("b").payloads()).hasSizeLessThan(acknowledged.size());
         arbiter.server("a").kill();
@@ -128,7 +128,7 @@ class MemoryArbiterTest {
         assertThat(newPrimary).isNotEqualTo("b");
         assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
         arbiter.command(new AdminCommand.Unfence(MemoryArbiter.GROUP, "b", "me@here", "it has a new disk"));
-        arbiter.await("it to follow again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
+        arbiter.await("it to replicate again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
     }
 
     private List<String> eventKinds(String master) {

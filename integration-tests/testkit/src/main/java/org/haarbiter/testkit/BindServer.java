@@ -221,7 +221,7 @@ public final class BindServer implements AutoCloseable {
         } catch (IOException e) {
             throw e;
         } catch (Exception e) {
-            throw new IOException("can't ask named at " + address + " for " + name, e);
+            throw new IOException("can't query named at " + address + " for " + name, e);
         }
     }
 

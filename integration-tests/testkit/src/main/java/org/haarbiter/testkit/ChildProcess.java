@@ -40,7 +40,7 @@ public final class ChildProcess implements AutoCloseable {
         // Loading the native library takes 100 ms and more: now, not between a fault's time stamp and the fault.
         LibC.INSTANCE.kill(Math.toIntExact(ProcessHandle.current().pid()), 0);
         Runtime.getRuntime()
-                .addShutdownHook(new Thread(() -> RUNNING.forEach(ChildProcess::kill9), "lab-kills-its-servers"));
+                .addShutdownHook(new Thread(() -> RUNNING.forEach(ChildProcess::kill9), "child-process-cleanup"));
     }
 
     /**
@@ -114,7 +114,7 @@ public final class ChildProcess implements AutoCloseable {
 
     private static final class Supervisor {
         static {
-            Thread thread = new Thread(Supervisor::run, "lab-supervises-its-servers");
+            Thread thread = new Thread(Supervisor::run, "child-process-supervisor");
             thread.setDaemon(true);
             thread.start();
         }
@@ -140,7 +140,7 @@ public final class ChildProcess implements AutoCloseable {
                 start();
             }
         } catch (IOException e) {
-            throw new UncheckedIOException(name + " can't be started again", e);
+            throw new UncheckedIOException(name + " can't be restarted", e);
         }
     }
 
@@ -265,7 +265,7 @@ public final class ChildProcess implements AutoCloseable {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IOException("interrupted while waiting for the end of " + name, e);
+            throw new IOException("interrupted while waiting for the exit of " + name, e);
         }
     }
 

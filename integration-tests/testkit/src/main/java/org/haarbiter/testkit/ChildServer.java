@@ -174,7 +174,7 @@ abstract class ChildServer implements DatabaseServer {
             if (exited || System.nanoTime() - deadline > 0) {
                 throw new IOException(
                         name() + " at " + address()
-                                + (exited ? " ended" : " doesn't answer after " + timeout.toMillis() + " ms")
+                                + (exited ? " ended" : " doesn't respond after " + timeout.toMillis() + " ms")
                                 + ". Its log ends with:\n" + process.logTail() + ChildProcess.tail(errorLog()),
                         reason);
             }

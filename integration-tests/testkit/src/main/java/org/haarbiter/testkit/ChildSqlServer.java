@@ -68,7 +68,7 @@ abstract class ChildSqlServer extends ChildServer implements SqlServer {
         } catch (SQLException e) {
             if (e.getErrorCode() == ACCESS_DENIED) {
                 throw new IOException(
-                        name() + " at " + address() + " refuses root's password: another server has this address?", e);
+                        name() + " at " + address() + " rejects root's password: another server has this address?", e);
             }
             return e;
         }

@@ -24,7 +24,7 @@ public final class ConnectionHog implements AutoCloseable {
             throw e;
         } catch (Exception e) {
             hog.close();
-            throw new IllegalStateException("can't crowd " + server, e);
+            throw new IllegalStateException("can't exhaust the connections of " + server, e);
         }
     }
 
@@ -54,7 +54,7 @@ public final class ConnectionHog implements AutoCloseable {
             try {
                 connection.abort();
             } catch (DataClient.Failure e) {
-                throw new IllegalStateException("a connection can't even be given up", e);
+                throw new IllegalStateException("can't close a connection", e);
             }
         }
         connections.clear();

@@ -144,7 +144,7 @@ final class DelayedLink implements AutoCloseable {
             }
         } catch (LastErrorException e) {
             link.close();
-            throw new IOException("can't carry frames between " + firstDevice + " and " + secondDevice, e);
+            throw new IOException("can't forward frames between " + firstDevice + " and " + secondDevice, e);
         }
         link.threads.forEach(Thread::start);
         return link;

@@ -290,7 +290,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             throw e;
         } catch (Exception e) {
-            throw new IOException("can't ask " + this + " from its host", e);
+            throw new IOException("can't query " + this + " from its host", e);
         }
     }
 

@@ -55,7 +55,7 @@ final class HttpSession {
         CompletableFuture<HttpResponse<byte[]>> future;
         synchronized (this) {
             if (aborted) {
-                throw new IOException("the session with " + server + " was given up");
+                throw new IOException("the session with " + server + " was aborted");
             }
             future = client.sendAsync(request, HttpResponse.BodyHandlers.ofByteArray());
             inProgress = future;
@@ -65,9 +65,9 @@ final class HttpSession {
             return new ElasticsearchNode.Response(response.statusCode(), parse(response.body()));
         } catch (TimeoutException e) {
             throw new IOException(
-                    server + " doesn't answer " + method + " " + path + " within " + timeoutMillis + " ms", e);
+                    server + " doesn't respond " + method + " " + path + " within " + timeoutMillis + " ms", e);
         } catch (CancellationException e) {
-            throw new IOException("the session with " + server + " was given up", e);
+            throw new IOException("the session with " + server + " was aborted", e);
         } catch (ExecutionException e) {
             throw new IOException(server + ": " + e.getCause(), e);
         } catch (InterruptedException e) {

@@ -49,7 +49,7 @@ final class JdbcDataClient implements DataClient {
         try {
             return sql(server).queryAsRoot("SELECT CONCAT(COUNT(*), ' rows, sum ', BIT_XOR(id)) FROM app.writes");
         } catch (SQLException e) {
-            throw new IOException("can't sum up app.writes of " + server.name() + ": " + e.getMessage(), e);
+            throw new IOException("can't checksum app.writes of " + server.name() + ": " + e.getMessage(), e);
         }
     }
 

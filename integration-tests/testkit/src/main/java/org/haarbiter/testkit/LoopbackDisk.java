@@ -23,7 +23,7 @@ public final class LoopbackDisk implements AutoCloseable {
     private final Path image;
     private final Path backup;
     private final Path ballast;
-    private final Thread cleaner = new Thread(this::removeQuietly, "lab-removes-a-disk");
+    private final Thread cleaner = new Thread(this::removeQuietly, "loopback-disk-cleanup");
 
     private LoopbackDisk(Path directory) {
         this.directory = directory.toAbsolutePath();
@@ -134,8 +134,8 @@ public final class LoopbackDisk implements AutoCloseable {
                             image.toString()),
                     "");
         } catch (IOException e) {
-            System.err.println("the disk at " + directory + " couldn't be taken away: " + e.getMessage()
-                    + ". 'umount -l " + directory + "' does it.");
+            System.err.println("the disk at " + directory + " couldn't be removed: " + e.getMessage()
+                    + ". 'umount -l " + directory + "' removes it.");
         }
     }
 }

@@ -172,7 +172,7 @@ public final class MysqlServer extends ChildSqlServer {
                             "--log-error=" + log),
                     "");
         } catch (IOException e) {
-            throw new IOException("MySQL couldn't make a data directory:\n" + ChildProcess.tail(log), e);
+            throw new IOException("MySQL couldn't initialize a data directory:\n" + ChildProcess.tail(log), e);
         }
         // Every copy must give itself an identity of its own.
         Files.delete(dataDir.resolve("auto.cnf"));

@@ -39,7 +39,7 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
     public Session connect(HostPort server, int connectTimeoutMillis, int socketTimeoutMillis) throws Failure {
         if (replicas > 0 && waitMillis >= socketTimeoutMillis) {
             throw new IllegalArgumentException("WAIT " + replicas + " " + waitMillis
-                    + " (must be shorter than the limit for an answer, " + socketTimeoutMillis + " ms)");
+                    + " (must be shorter than the response timeout, " + socketTimeoutMillis + " ms)");
         }
         Socket socket = new Socket();
         try {

@@ -92,7 +92,7 @@ public final class RedisServer extends ChildServer {
         } catch (JedisException e) {
             if (String.valueOf(e.getMessage()).contains("WRONGPASS")) {
                 throw new IOException(
-                        name() + " at " + address() + " refuses root's password: another server has this address?", e);
+                        name() + " at " + address() + " rejects root's password: another server has this address?", e);
             }
             return e;
         }

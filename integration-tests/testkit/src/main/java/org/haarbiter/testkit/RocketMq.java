@@ -57,7 +57,7 @@ public final class RocketMq implements AutoCloseable {
             Path store = workDir.resolve("broker-" + i);
             int port = FIRST_BROKER_PORT + PORTS_PER_BROKER * (i - 1);
             Files.writeString(workDir.resolve("broker-" + i + ".conf"), """
-                    brokerClusterName=lab
+                    brokerClusterName=testkit
                     brokerName=broker-a
                     brokerId=-1
                     namesrvAddr=%s:%d
@@ -174,9 +174,9 @@ public final class RocketMq implements AutoCloseable {
 
     /** Creates a topic, by the command that docs/how-to/elasticsearch.md gives for that. */
     public void createTopic(String name) throws IOException {
-        String output = admin("updateTopic", "-n", nameServer().toString(), "-c", "lab", "-t", name);
+        String output = admin("updateTopic", "-n", nameServer().toString(), "-c", "testkit", "-t", name);
         if (!output.contains("success")) {
-            throw new IOException("RocketMQ makes no topic " + name + ": " + output);
+            throw new IOException("RocketMQ did not create the topic " + name + ": " + output);
         }
     }
 

@@ -154,7 +154,7 @@ public final class SentinelProcess implements AutoCloseable {
 
     /** Waits until the Sentinel answers. Throws with the end of its log if it ends or the limit passes. */
     public void awaitReady(Duration timeout) throws IOException {
-        await("doesn't answer", timeout, () -> {
+        await("doesn't respond", timeout, () -> {
             try (Jedis client = connect()) {
                 return client.sentinelMyId().isEmpty() ? "has no id" : null;
             }
@@ -168,7 +168,7 @@ public final class SentinelProcess implements AutoCloseable {
      * @throws IOException when the limit passes; the message says what the Sentinel knows
      */
     public void awaitDiscovery(String group, int replicas, int otherSentinels, Duration timeout) throws IOException {
-        await("doesn't know the whole of " + group, timeout, () -> {
+        await("has not discovered all of " + group, timeout, () -> {
             try (Jedis client = connect()) {
                 var primary = client.sentinelMaster(group);
                 var knownReplicas = client.sentinelReplicas(group);

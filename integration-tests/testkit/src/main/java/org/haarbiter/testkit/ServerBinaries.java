@@ -250,7 +250,7 @@ public final class ServerBinaries {
                     return new Program(candidate, foundMajor + "." + foundMinor + patch);
                 }
             }
-            rejected.add(candidate + " says '" + output.strip() + "'");
+            rejected.add(candidate + " reports '" + output.strip() + "'");
         }
         throw new IllegalStateException(
                 "no usable " + kind + " server (must be " + requirement + (rejected.isEmpty() ? "" : "; " + rejected)
@@ -272,7 +272,7 @@ public final class ServerBinaries {
             return "can't be run: " + e.getMessage();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while asking " + program + " for its version", e);
+            throw new IllegalStateException("interrupted while querying " + program + " for its version", e);
         }
     }
 }

@@ -17,7 +17,7 @@ final class Shell {
 
     /** Runs the command. If it fails, the exception contains its output. */
     static String run(List<String> command, String input) throws IOException {
-        Path outputFile = Files.createTempFile("ha-lab-", ".out");
+        Path outputFile = Files.createTempFile("ha-testkit-", ".out");
         try {
             Process process = new ProcessBuilder(command)
                     .redirectErrorStream(true)
@@ -28,11 +28,11 @@ final class Shell {
             }
             if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 process.destroyForcibly();
-                throw new IOException(command + " didn't end within " + TIMEOUT_SECONDS + " s");
+                throw new IOException(command + " didn't exit within " + TIMEOUT_SECONDS + " s");
             }
             String output = Files.readString(outputFile, StandardCharsets.UTF_8);
             if (process.exitValue() != 0) {
-                throw new IOException(command + " ended with " + process.exitValue() + ": " + output.strip());
+                throw new IOException(command + " exited with " + process.exitValue() + ": " + output.strip());
             }
             return output;
         } catch (InterruptedException e) {

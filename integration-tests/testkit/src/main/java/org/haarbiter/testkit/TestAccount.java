@@ -3,13 +3,13 @@ package org.haarbiter.testkit;
 /** The accounts that every database server of the lab has. The passwords guard nothing: the servers listen on loopback. */
 public enum TestAccount {
     /** The account that may do anything, also over TCP. */
-    ROOT("root", "lab-root"),
+    ROOT("root", "secret-root"),
     /** The agent's account, with the rights that it needs and no more. */
-    AGENT("ha_agent", "lab-agent"),
+    AGENT("ha_agent", "secret-agent"),
     /** The account with which replicas log in at their source. */
-    REPLICATION("repl", "lab-repl"),
+    REPLICATION("repl", "secret-repl"),
     /** The application's account: it may do everything in the schema {@code app}, and nothing else. */
-    APPLICATION("app", "lab-app");
+    APPLICATION("app", "secret-app");
 
     private final String user;
     private final String password;

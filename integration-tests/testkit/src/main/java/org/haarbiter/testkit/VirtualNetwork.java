@@ -128,7 +128,7 @@ public final class VirtualNetwork implements AutoCloseable {
     private final String switchNamespace;
     private final Map<String, Node> nodes = new LinkedHashMap<>();
     private final Map<Node, DelayedLink> delayed = new LinkedHashMap<>();
-    private final Thread cleaner = new Thread(this::removeQuietly, "lab-removes-its-hosts");
+    private final Thread cleaner = new Thread(this::removeQuietly, "virtual-network-cleanup");
 
     private VirtualNetwork(String switchNamespace) {
         this.switchNamespace = switchNamespace;
@@ -143,7 +143,7 @@ public final class VirtualNetwork implements AutoCloseable {
             open(List.of("probe")).close();
             return Optional.empty();
         } catch (IOException | IllegalStateException e) {
-            return Optional.of("network namespaces can't be made here: " + e.getMessage());
+            return Optional.of("network namespaces can't be created here: " + e.getMessage());
         }
     }
 
@@ -208,7 +208,7 @@ public final class VirtualNetwork implements AutoCloseable {
             appendLine(jumps, "oifname", node.port, "jump", node.lossChain());
         }
         applyRules("""
-                table bridge lab {
+                table bridge testkit {
                   set from { type ifname; }
                   set to { type ifname; }
                   set pairs { type ifname . ifname; }
@@ -248,26 +248,26 @@ public final class VirtualNetwork implements AutoCloseable {
     public void cut(Node host) throws IOException {
         requireNotDelayed(host);
         applyRules(
-                "add element bridge lab from { " + host.port + " }\nadd element bridge lab to { " + host.port + " }\n");
+                "add element bridge testkit from { " + host.port + " }\nadd element bridge testkit to { " + host.port + " }\n");
     }
 
     /** Drops all that the host sends. The host still hears the others. */
     public void cutFrom(Node host) throws IOException {
         requireNotDelayed(host);
-        applyRules("add element bridge lab from { " + host.port + " }\n");
+        applyRules("add element bridge testkit from { " + host.port + " }\n");
     }
 
     /** Drops all that is sent to the host. The others still hear the host. */
     public void cutTo(Node host) throws IOException {
         requireNotDelayed(host);
-        applyRules("add element bridge lab to { " + host.port + " }\n");
+        applyRules("add element bridge testkit to { " + host.port + " }\n");
     }
 
     /** Cuts the traffic between the two hosts, in both directions. */
     public void cut(Node first, Node second) throws IOException {
         requireNotDelayed(first);
         requireNotDelayed(second);
-        applyRules("add element bridge lab pairs { " + first.port + " . " + second.port + ", " + second.port + " . "
+        applyRules("add element bridge testkit pairs { " + first.port + " . " + second.port + ", " + second.port + " . "
                 + first.port + " }\n");
     }
 
@@ -287,7 +287,7 @@ public final class VirtualNetwork implements AutoCloseable {
                 if (sender == receiver) {
                     throw new IllegalArgumentException(sender + " is on both sides (must be on one)");
                 }
-                appendLine(rules, "add element bridge lab pairs {", sender.port, ".", receiver.port, "}");
+                appendLine(rules, "add element bridge testkit pairs {", sender.port, ".", receiver.port, "}");
             }
         }
         applyRules(rules.toString());
@@ -299,7 +299,7 @@ public final class VirtualNetwork implements AutoCloseable {
             throw new IllegalArgumentException("percent: " + percent + " (must be 1 to 100)");
         }
         requireNotDelayed(host);
-        applyRules("flush chain bridge lab " + host.lossChain() + "\nadd rule bridge lab " + host.lossChain()
+        applyRules("flush chain bridge testkit " + host.lossChain() + "\nadd rule bridge testkit " + host.lossChain()
                 + " numgen random mod 100 < " + percent + " drop\n");
     }
 
@@ -363,7 +363,7 @@ public final class VirtualNetwork implements AutoCloseable {
     public void heal(Node host) throws IOException {
         removeDelay(host);
         StringBuilder rules = new StringBuilder();
-        appendLine(rules, "flush chain bridge lab", host.lossChain());
+        appendLine(rules, "flush chain bridge testkit", host.lossChain());
         // Adding first makes deleting valid also where nothing was cut.
         for (String set : List.of("from", "to")) {
             addAndDelete(rules, set, host.port);
@@ -378,12 +378,12 @@ public final class VirtualNetwork implements AutoCloseable {
     }
 
     private static void addAndDelete(StringBuilder rules, String set, String element) {
-        rules.append("add element bridge lab ")
+        rules.append("add element bridge testkit ")
                 .append(set)
                 .append(" { ")
                 .append(element)
                 .append(" }\n");
-        rules.append("delete element bridge lab ")
+        rules.append("delete element bridge testkit ")
                 .append(set)
                 .append(" { ")
                 .append(element)
@@ -396,8 +396,8 @@ public final class VirtualNetwork implements AutoCloseable {
             removeDelay(node);
         }
         StringBuilder rules =
-                new StringBuilder("flush set bridge lab from\nflush set bridge lab to\nflush set bridge lab pairs\n");
-        nodes.values().forEach(node -> appendLine(rules, "flush chain bridge lab", node.lossChain()));
+                new StringBuilder("flush set bridge testkit from\nflush set bridge testkit to\nflush set bridge testkit pairs\n");
+        nodes.values().forEach(node -> appendLine(rules, "flush chain bridge testkit", node.lossChain()));
         applyRules(rules.toString());
     }
 
@@ -430,7 +430,7 @@ public final class VirtualNetwork implements AutoCloseable {
         try {
             removeAll();
         } catch (IOException e) {
-            System.err.println("the lab's network namespaces couldn't be removed: " + e.getMessage()
+            System.err.println("the test's network namespaces couldn't be removed: " + e.getMessage()
                     + ". 'ip netns list' shows them, 'ip netns del NAME' removes one.");
         }
     }

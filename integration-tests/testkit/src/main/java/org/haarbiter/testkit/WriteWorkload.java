@@ -258,7 +258,7 @@ public final class WriteWorkload implements AutoCloseable {
                 }
             }
         } catch (IOException e) {
-            recordFailure("rehearsal", e);
+            recordFailure("warm-up", e);
         } finally {
             warmedUp = true;
         }
@@ -268,7 +268,7 @@ public final class WriteWorkload implements AutoCloseable {
         try {
             connection.session().sendInvalidRequest();
         } catch (DataClient.Failure e) {
-            recordFailure("rehearsal", e);
+            recordFailure("warm-up", e);
         }
     }
 
@@ -488,7 +488,7 @@ public final class WriteWorkload implements AutoCloseable {
                 pauseBeforeRetry();
             }
         } catch (IOException e) {
-            recordFailure("scout", e);
+            recordFailure("discovery", e);
         }
     }
 

@@ -41,22 +41,22 @@ class HistoryCheckerTest {
 
     @Test
     void switchAndSwitchBackHaveNoViolations() {
-        CheckResult verdict =
+        CheckResult result =
                 checkWrites(List.of(A, B, A), ack(1, A, 0, 1), ack(2, B, 5, 6), ack(3, B, 6.5, 7), ack(4, A, 20, 21));
 
-        assertThat(verdict.acknowledged()).isEqualTo(4);
-        assertThat(verdict.lost()).isEmpty();
-        assertThat(verdict.splitBrainWrites()).isEmpty();
-        assertThat(verdict.twoWritersMillis()).isZero();
-        assertThat(verdict.staleReads()).isEmpty();
+        assertThat(result.acknowledged()).isEqualTo(4);
+        assertThat(result.lost()).isEmpty();
+        assertThat(result.splitBrainWrites()).isEmpty();
+        assertThat(result.twoWritersMillis()).isZero();
+        assertThat(result.staleReads()).isEmpty();
     }
 
     @Test
     void acknowledgedWriteMissingOnLastPrimaryIsLost() {
-        CheckResult verdict =
+        CheckResult result =
                 checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(77, A, 2, 3), ack(78, B, 5, 6), ack(2, B, 7, 8));
 
-        assertThat(verdict.lost()).containsExactly(77L, 78L);
+        assertThat(result.lost()).containsExactly(77L, 78L);
     }
 
     @Test
@@ -64,26 +64,26 @@ class HistoryCheckerTest {
         Acknowledgement first = ack(2, B, 5, 6);
         Acknowledgement late = ack(3, A, 6.5, 9);
 
-        CheckResult verdict = checkWrites(List.of(A, B), ack(1, A, 0, 1), first, late, ack(4, B, 10, 11));
+        CheckResult result = checkWrites(List.of(A, B), ack(1, A, 0, 1), first, late, ack(4, B, 10, 11));
 
-        assertThat(verdict.splitBrainWrites()).containsExactly(new HistoryChecker.SplitBrainWrite(late, first));
-        assertThat(verdict.twoWritersMillis()).isEqualTo(3);
+        assertThat(result.splitBrainWrites()).containsExactly(new HistoryChecker.SplitBrainWrite(late, first));
+        assertThat(result.twoWritersMillis()).isEqualTo(3);
     }
 
     @Test
     void secondWriterIsDetectedAcrossClients() {
         // The client of the first writer stays with A, that of the second goes over to B.
-        CheckResult verdict = checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(101, B, 5, 6), ack(2, A, 7, 8));
+        CheckResult result = checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(101, B, 5, 6), ack(2, A, 7, 8));
 
-        assertThat(verdict.splitBrainWrites()).hasSize(1);
-        assertThat(verdict.twoWritersMillis()).isEqualTo(2);
+        assertThat(result.splitBrainWrites()).hasSize(1);
+        assertThat(result.twoWritersMillis()).isEqualTo(2);
     }
 
     @Test
     void inFlightAckIsNotSecondWriter() {
-        CheckResult verdict = checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(2, A, 5.5, 9), ack(3, B, 5, 6));
+        CheckResult result = checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(2, A, 5.5, 9), ack(3, B, 5, 6));
 
-        assertThat(verdict.splitBrainWrites()).isEmpty();
+        assertThat(result.splitBrainWrites()).isEmpty();
     }
 
     @Test
@@ -101,7 +101,7 @@ class HistoryCheckerTest {
 
     @Test
     void overlapStartsWhenOldPrimaryReturns() {
-        CheckResult verdict = checkWrites(
+        CheckResult result = checkWrites(
                 List.of(A, B),
                 ack(1, A, 0, 1),
                 ack(2, B, 5, 6),
@@ -109,22 +109,22 @@ class HistoryCheckerTest {
                 ack(4, B, 22, 23),
                 ack(5, A, 30, 31));
 
-        assertThat(verdict.overlapMillis()).isEqualTo(11);
-        assertThat(verdict.twoWritersMillis()).isEqualTo(25);
+        assertThat(result.overlapMillis()).isEqualTo(11);
+        assertThat(result.twoWritersMillis()).isEqualTo(25);
     }
 
     @Test
     void serverThatWasNeverPrimaryIsSecondWriter() {
-        CheckResult verdict = checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(2, C, 2, 3), ack(3, B, 5, 6));
+        CheckResult result = checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(2, C, 2, 3), ack(3, B, 5, 6));
 
-        assertThat(verdict.splitBrainWrites()).extracting(s -> s.write().id()).containsExactly(2L);
+        assertThat(result.splitBrainWrites()).extracting(s -> s.write().id()).containsExactly(2L);
     }
 
     @Test
     void primaryWithoutWritesIsSkipped() {
-        CheckResult verdict = checkWrites(List.of(A, C, B), ack(1, A, 0, 1), ack(2, B, 5, 6));
+        CheckResult result = checkWrites(List.of(A, C, B), ack(1, A, 0, 1), ack(2, B, 5, 6));
 
-        assertThat(verdict.splitBrainWrites()).isEmpty();
+        assertThat(result.splitBrainWrites()).isEmpty();
     }
 
     @Test
@@ -139,46 +139,46 @@ class HistoryCheckerTest {
 
     @Test
     void readSeeingAllEarlierAcksIsNotStale() {
-        CheckResult verdict = checkReads(
+        CheckResult result = checkReads(
                 List.of(ack(1, A, 0, 1), ack(2, A, 2, 5), ack(101, A, 0, 1)),
                 read(A, 3, 4, 1L, 101L),
                 read(A, 6, 7, 2L, 101L));
 
-        assertThat(verdict.staleReads()).isEmpty();
-        assertThat(verdict.maxStalenessMillis()).isZero();
+        assertThat(result.staleReads()).isEmpty();
+        assertThat(result.maxStalenessMillis()).isZero();
     }
 
     @Test
     void readMissingAcknowledgedWriteIsStale() {
         Read stale = read(A, 10, 11, 1L, 101L);
 
-        CheckResult verdict =
+        CheckResult result =
                 checkReads(List.of(ack(1, A, 0, 1), ack(101, A, 0, 1), ack(2, B, 3, 4), ack(3, B, 5, 6)), stale);
 
-        assertThat(verdict.staleReads()).containsExactly(new HistoryChecker.StaleRead(stale, 3, 1, 6));
-        assertThat(verdict.maxStalenessMillis()).isEqualTo(6);
+        assertThat(result.staleReads()).containsExactly(new HistoryChecker.StaleRead(stale, 3, 1, 6));
+        assertThat(result.maxStalenessMillis()).isEqualTo(6);
     }
 
     @Test
     void readMissingResultOfEarlierReadIsStale() {
         // 2 was never acknowledged: its writer's connection broke.
-        CheckResult verdict = checkReads(List.of(ack(1, A, 0, 1)), read(A, 3, 4, 2L, 0L), read(B, 8, 9, 1L, 0L));
+        CheckResult result = checkReads(List.of(ack(1, A, 0, 1)), read(A, 3, 4, 2L, 0L), read(B, 8, 9, 1L, 0L));
 
-        assertThat(verdict.staleReads()).extracting(r -> r.read().server()).containsExactly(B);
-        assertThat(verdict.maxStalenessMillis()).isEqualTo(4);
+        assertThat(result.staleReads()).extracting(r -> r.read().server()).containsExactly(B);
+        assertThat(result.maxStalenessMillis()).isEqualTo(4);
     }
 
     @Test
     void concurrentReadsMayDiffer() {
-        CheckResult verdict = checkReads(List.of(ack(1, A, 0, 1)), read(A, 3, 6, 2L, 0L), read(A, 4, 5, 1L, 0L));
+        CheckResult result = checkReads(List.of(ack(1, A, 0, 1)), read(A, 3, 6, 2L, 0L), read(A, 4, 5, 1L, 0L));
 
-        assertThat(verdict.staleReads()).isEmpty();
+        assertThat(result.staleReads()).isEmpty();
     }
 
     @Test
     void lossWindowIsMeasuredFromLastAckOfServer() {
         // B's 4 was acknowledged in between: A's 5 is another turn.
-        CheckResult verdict = HistoryChecker.check(
+        CheckResult result = HistoryChecker.check(
                 List.of(A, B, A),
                 List.of(ack(1, A, 0, 1), ack(2, A, 2, 3), ack(3, A, 6, 8), ack(4, B, 9, 10), ack(5, A, 20, 21)),
                 TWO_WRITERS,
@@ -186,8 +186,8 @@ class HistoryCheckerTest {
                 Set.of(1L, 4L, 5L),
                 false);
 
-        assertThat(verdict.lost()).containsExactly(2L, 3L);
-        assertThat(verdict.lostMillis()).isEqualTo(5);
+        assertThat(result.lost()).containsExactly(2L, 3L);
+        assertThat(result.lostMillis()).isEqualTo(5);
     }
 
     @Test

@@ -263,7 +263,7 @@ class PowerDnsApiProviderTest {
             assertThat(outcome.result()).isEqualTo(Result.REJECTED);
             assertThat(outcome.detail()).contains("must be issued by a CA in ca-file");
         }
-        assertThat(requests).as("the key went to nobody").isEmpty();
+        assertThat(requests).as("the key was not sent").isEmpty();
     }
 
     @Test

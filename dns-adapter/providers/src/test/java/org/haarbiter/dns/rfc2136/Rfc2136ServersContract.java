@@ -170,7 +170,7 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
             // Once the call looks at the zone, it has given its first try up; until then one datagram waits.
             DnsServers.await("the update", () -> servers().primaryQueueBytes() > 0);
             long queuedBytes = servers().primaryQueueBytes();
-            DnsServers.await("the look at the zone", () -> servers().primaryQueueBytes() > queuedBytes);
+            DnsServers.await("the zone query", () -> servers().primaryQueueBytes() > queuedBytes);
             try {
                 DnsServers.signal(servers().primaryProcess(), "CONT");
             } catch (IOException e) {

@@ -114,7 +114,7 @@ class AuthoritativeServerIT {
         assertSecondariesMatchPrimary();
         DnsServerMetrics.Snapshot after = server.metrics();
         assertThat(after.transfers().full())
-                .as("no whole zone was sent again")
+                .as("no further full transfer")
                 .isEqualTo(before.transfers().full());
         assertThat(after.transfers().incremental() - before.transfers().incremental())
                 .isGreaterThanOrEqualTo(2);

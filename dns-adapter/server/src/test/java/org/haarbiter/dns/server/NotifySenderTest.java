@@ -161,6 +161,6 @@ class NotifySenderTest {
         reply(receive(), Rcode.REFUSED, false);
         DnsFixtures.await("it is counted", () -> server.metrics().transfers().notifyFailures() == 1);
         server.serve(DnsFixtures.zone(2));
-        assertThat(receive().serial()).as("the next change is told").isEqualTo(2);
+        assertThat(receive().serial()).as("the next change is notified").isEqualTo(2);
     }
 }

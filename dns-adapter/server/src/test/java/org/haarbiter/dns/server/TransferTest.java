@@ -401,7 +401,7 @@ class TransferTest {
                     .hasSize(1);
         }
         DnsFixtures.await(
-                "the broken transfer is told",
+                "the failed transfer is reported",
                 () -> server.metrics().transfers().failed() == 1);
         assertThat(server.metrics().transfers().full()).isZero();
     }

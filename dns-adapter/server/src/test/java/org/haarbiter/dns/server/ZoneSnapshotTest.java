@@ -92,7 +92,7 @@ class ZoneSnapshotTest {
             contents = builder.build();
             snapshot = ZoneSnapshot.of(contents, NO_REGIONS, snapshot);
             assertThat(snapshot.size())
-                    .as("seed %d, step %d: as many names as when it is encoded anew", seed, step)
+                    .as("seed %d, step %d: as many names as when it is encoded from scratch", seed, step)
                     .isEqualTo(ZoneSnapshot.of(contents, NO_REGIONS, null).size());
             QueryResponder responder = responder(snapshot);
             for (int i = 0; i < 40; i++) {

@@ -132,7 +132,7 @@ class ServerMonitorTest {
     }
 
     @Test
-    void lastRunningIncludesRefusingButNotHungServer() {
+    void lastRunningIncludesRejectingButNotHungServer() {
         server.probe(null);
         server.probe(ProbeException.notListening("no port"));
         assertThat(server.monitor.lastRunning("run 1"))

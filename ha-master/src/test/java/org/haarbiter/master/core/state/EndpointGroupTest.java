@@ -148,7 +148,7 @@ class EndpointGroupTest {
         assertThat(EndpointGroupFixture.withHealthy(overridden, "b")
                         .withOverride("a", null)
                         .served())
-                .as("too few are fit, so whoever served stays")
+                .as("too few are eligible, so the served endpoints stay")
                 .containsExactly("a");
     }
 

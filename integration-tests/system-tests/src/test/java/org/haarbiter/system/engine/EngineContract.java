@@ -107,7 +107,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         for (EngineNode<S> replica : nodes.subList(1, count)) {
             replica.await("receiving", Observation::receiving);
         }
-        primary.await("acknowledgers", obs -> obs.syncReplicas() == count - 1);
+        primary.await("sync replicas", obs -> obs.syncReplicas() == count - 1);
     }
 
     final Position position(EngineNode<S> node, String text) {
@@ -222,7 +222,7 @@ abstract class EngineContract<S extends DatabaseServer> {
             node.server.kill9();
             EngineNode.ExitEvent exit = node.exits.poll(10, TimeUnit.SECONDS);
             assertThat(exit).isNotNull();
-            printDuration("death noticed (" + exit.evidence() + ")", killedAt, exit.nanos());
+            printDuration("exit detected (" + exit.evidence() + ")", killedAt, exit.nanos());
             assertThat(exit.instance()).isEqualTo(before.instance());
             Observation dead = node.probe();
             assertThat(dead.state()).isEqualTo(ServerState.DEAD);
@@ -386,7 +386,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     @Test
     @Tag("gate")
-    void serverAtConnectionLimitIsRefusing() throws Exception {
+    void serverAtConnectionLimitIsRejecting() throws Exception {
         startNodes(1);
         EngineNode<S> node = nodes.get(0);
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
@@ -399,7 +399,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                         }
                     })
                     .isInstanceOf(ClientException.class);
-            Observation full = node.await("it turns clients away", obs -> {
+            Observation full = node.await("it rejects clients", obs -> {
                 // The agent's own sessions come and go: what they leave free is taken, too.
                 connectOneMore(node, clients);
                 return obs.state() == ServerState.REJECTING;
@@ -430,14 +430,14 @@ abstract class EngineContract<S extends DatabaseServer> {
         startLosslessGroup(3);
         EngineNode<S> oldPrimary = nodes.get(0);
         for (EngineNode<S> node : nodes) {
-            node.await("the source heard", obs -> obs.source() == null || obs.sourceLastSeenMillis() >= 0);
+            node.await("contact with the source", obs -> obs.source() == null || obs.sourceLastSeenMillis() >= 0);
         }
         try (ConcurrentWriters<S> writers = new ConcurrentWriters<>(oldPrimary, 16, 1).awaitAcknowledged(400)) {
             long killedAt = System.nanoTime();
             oldPrimary.server.kill9();
             EngineNode.ExitEvent exit = oldPrimary.exits.poll(10, TimeUnit.SECONDS);
             assertThat(exit).isNotNull();
-            printDuration("death noticed", killedAt, exit.nanos());
+            printDuration("exit detected", killedAt, exit.nanos());
             List<EngineNode<S>> replicas = nodes.subList(1, 3);
             for (EngineNode<S> replica : replicas) {
                 long start = System.nanoTime();
@@ -570,7 +570,7 @@ abstract class EngineContract<S extends DatabaseServer> {
     private void blockCommits(ConcurrentWriters<S> writers, EngineNode<S> primary, EngineNode<S> onlyReplica)
             throws Exception {
         onlyReplica.engine.seal(EngineNode.TIMEOUT);
-        primary.await("no acknowledger", obs -> obs.syncReplicas() == 0);
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
         // The others' last writes may have come in before the seal, and only the answer to them not gone out.
         writers.add(primary);
         long quietSince = System.nanoTime();
@@ -593,7 +593,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         // Clients, and replicas, are cut off: nobody attaches before writes are open.
         long start = System.nanoTime();
         primary.engine.promote(new PromoteRequest(1, "", requiredAcks()), () -> true, EngineNode.TIMEOUT);
-        printDuration("opening again with commits that wait", start, System.nanoTime());
+        printDuration("enabling writes again with commits that wait", start, System.nanoTime());
         // What waited is let go now, and with it a fence's read-only that still waited for it.
         replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(replica, primary);
@@ -640,7 +640,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         second.await("receiving", Observation::receiving);
         first.write(1);
         awaitRow(second, 1);
-        second.await("heard", obs -> obs.sourceLastSeenMillis() >= 0 && obs.lagMillis() == 0);
+        second.await("contact with the source", obs -> obs.sourceLastSeenMillis() >= 0 && obs.lagMillis() == 0);
 
         // From nothing: the third forgets what a DBA has told it.
         third.engine.finishPromotion(EngineNode.TIMEOUT);
@@ -662,7 +662,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(drained.writable()).isFalse();
         String target = drained.received();
         assertThat(target).isEqualTo(first.probe().received());
-        second.await("holding everything", o -> position(second, o.received()).covers(position(second, target)));
+        second.await("having all transactions", o -> position(second, o.received()).covers(position(second, target)));
         assertThat(second.probe().receiving()).isTrue();
         assertThatThrownBy(() -> second.engine.promote(
                         new PromoteRequest(2, target, requiredAcks()), () -> false, EngineNode.TIMEOUT))
@@ -730,7 +730,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         long start = System.nanoTime();
         ErrantTransactions errant = Objects.requireNonNull(
                 oldPrimary.engine.exportErrantTransactions(primaryPosition, directory, EngineNode.TIMEOUT));
-        printDuration("surplus saved", start, System.nanoTime());
+        printDuration("errant transactions exported", start, System.nanoTime());
         assertThat(errant.bytes()).isEqualTo(Files.size(errant.file()));
         List<Path> files = listFiles(directory);
         assertThat(files).contains(errant.file());
@@ -816,10 +816,10 @@ abstract class EngineContract<S extends DatabaseServer> {
         long start = System.nanoTime();
         oldPrimary.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(oldPrimary, primary);
-        printDuration("following after it", start, System.nanoTime());
+        printDuration("replicating afterwards", start, System.nanoTime());
         primary.write(999_999);
         awaitRow(oldPrimary, 999_999);
-        printDuration("and level", start, System.nanoTime());
+        printDuration("caught up", start, System.nanoTime());
         assertThat(rows(oldPrimary)).isEqualTo(rows(primary)).contains(5L, 200L).doesNotContain(101L, 107L);
         assertThat(oldPrimary
                         .engine
@@ -874,7 +874,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                 thread.join(EngineNode.TIMEOUT.toMillis());
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new IllegalStateException("interrupted while the looking was ending", e);
+                throw new IllegalStateException("interrupted while the probe thread was stopping", e);
             }
         }
     }
@@ -890,7 +890,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     /** The same server, with another engine beside it: the agent is started again and still knows. */
     private EngineNode<S> restartAgentAfterFailedRebuild(EngineNode<S> oldPrimary, EngineNode<S> donor) {
-        Observation after = oldPrimary.await("a look that says so", Observation::rebuilding);
+        Observation after = oldPrimary.await("a probe that confirms it", Observation::rebuilding);
         assertThat(after.problems().get(0))
                 .returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code)
                 .asString()
@@ -935,7 +935,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                             REBUILD_TIMEOUT))
                     .isInstanceOf(EngineException.class)
                     .hasMessageContaining(rebuildDropsDataFirst() ? "request another rebuild" : "data is unchanged");
-            printDuration("rebuild given up after the donor's death", killedAt.get(), System.nanoTime());
+            printDuration("rebuild aborted after the donor's exit", killedAt.get(), System.nanoTime());
             assertThat(killedAt.get()).isNotZero();
             assertThat(millisSince(killedAt.get())).isLessThan(60_000);
             assertThat(prober.thread.isAlive()).isTrue();

@@ -77,7 +77,7 @@ class MariadbEngineIT extends SqlContract {
                             ReplicationTls.NONE,
                             agentTls)));
             nodes.add(node);
-            node.await("its settings were looked at", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
+            node.await("its settings were checked", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
             boolean keyReadable = true;
             try {
                 server.executeAsRoot(
@@ -314,8 +314,8 @@ class MariadbEngineIT extends SqlContract {
                 CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
         primary.await("a commit that waits", obs -> obs.waitingMillis() > 0);
         primary.await(
-                "the sender's end", obs -> query(primary, stuckThreadsQuery).equals("0"));
-        primary.await("nobody attached", obs -> obs.syncReplicas() == 0);
+                "the dump thread's exit", obs -> query(primary, stuckThreadsQuery).equals("0"));
+        primary.await("no sync replica connected", obs -> obs.syncReplicas() == 0);
         assertThat(write).as("the agent has acknowledged nothing").isNotDone();
 
         replica.server.executeAsRoot("START SLAVE");
@@ -488,7 +488,7 @@ class MariadbEngineIT extends SqlContract {
         replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
 
         replica.await("receiving", Observation::receiving);
-        primary.await("acknowledgers", obs -> obs.syncReplicas() == 1);
+        primary.await("sync replicas", obs -> obs.syncReplicas() == 1);
         primary.server.executeAsRoot("INSERT INTO app.writes VALUES (777)");
         awaitRow(replica, 777);
     }

@@ -490,7 +490,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         String target = drained.received();
         long start = System.nanoTime();
         winner.engine.promote(new PromoteRequest(2, target, 0), () -> true, EngineNode.TIMEOUT);
-        printDuration("promote in a planned switch", start, System.nanoTime());
+        printDuration("promote in a switchover", start, System.nanoTime());
         loser.engine.follow(new FollowRequest(winner.server.address(), true), EngineNode.TIMEOUT);
         oldPrimary.engine.follow(new FollowRequest(winner.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(loser, winner);
@@ -589,7 +589,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
 
     static ConfigSnapshot awaitConfig(EngineNode<RedisServer> node) throws Exception {
         return node.await(
-                        "its setup",
+                        "its configuration",
                         obs -> !obs.eligibility().config().settings().isEmpty())
                 .eligibility()
                 .config();
@@ -621,7 +621,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         assertThat(after.eligibility().lostMillis()).isEqualTo(kept ? 0 : -1);
         Observation checked = nodes.get(1)
                 .await(
-                        "its setup",
+                        "its configuration",
                         obs -> !obs.eligibility().config().settings().isEmpty());
         assertThat(checked.priority()).isEqualTo(kept ? Observation.DEFAULT_PRIORITY : Observation.LAST_PRIORITY);
         assertThat(checked.problems().stream()
@@ -632,7 +632,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         // A whole copy brings them.
         startReplication();
         awaitRow(nodes.get(1), 4);
-        nodes.get(1).await("as mended", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
+        nodes.get(1).await("after the fix", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
     }
 
     /** The restored file is from before a rewrite, and larger than the current one, so its size does not give it away. */

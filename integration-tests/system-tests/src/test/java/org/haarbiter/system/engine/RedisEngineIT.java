@@ -152,7 +152,7 @@ class RedisEngineIT extends RedisContract {
                 .hasMessageContaining("NOREPLICAS");
         first.engine.follow(new FollowRequest(second.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(first, second);
-        second.await("acknowledgers", obs -> obs.syncReplicas() == 1);
+        second.await("sync replicas", obs -> obs.syncReplicas() == 1);
         second.write(3);
         awaitRow(first, 3);
     }
@@ -211,7 +211,7 @@ class RedisEngineIT extends RedisContract {
         RedisServer server = group.servers().get(0);
         try (Jedis root = server.connect(TestAccount.ROOT);
                 Jedis sentinel = server.connect(TestAccount.ROOT)) {
-            root.aclSetUser("shop", "on", ">lab-shop", "~*", "+get");
+            root.aclSetUser("shop", "on", ">secret-shop", "~*", "+get");
             root.configSet("appendonly", "yes");
             sentinel.clientSetname("sentinel-0a1b2c3d-pubsub");
             // It goes on to listen; nobody reads what comes.
@@ -244,7 +244,7 @@ class RedisEngineIT extends RedisContract {
         replica.server.configSet("replica-announce-ip", "127.255.255.1");
         replica.engine.seal(EngineNode.TIMEOUT);
         replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
-        primary.await("acknowledger", obs -> obs.syncReplicas() == 1);
+        primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
         try (Jedis operator = primary.server.connect(TestAccount.ROOT)) {
             assertThat(operator.failover()).isEqualTo("OK");
         }
@@ -445,7 +445,7 @@ class RedisEngineIT extends RedisContract {
         try (Jedis root = replica.server.connect(TestAccount.ROOT)) {
             root.configResetStat();
         }
-        replica.await("as mended", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
+        replica.await("after the fix", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
 
         try (Jedis root = nodes.get(0).server.connect(TestAccount.ROOT)) {
             root.select(2);
@@ -456,7 +456,7 @@ class RedisEngineIT extends RedisContract {
         nodes.get(0).write(1);
         replica.engine.seal(EngineNode.TIMEOUT);
         replica.engine.rebuild(nodes.get(0).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT);
-        replica.await("as mended", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
+        replica.await("after the fix", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
     }
 
     @Test
@@ -585,7 +585,7 @@ class RedisEngineIT extends RedisContract {
                         ca.issue("agent", "EC", "ip:127.0.0.1"))));
         nodes.add(tlsNode);
         tlsNode.await(
-                "the password in clear is told",
+                "the cleartext password is reported",
                 obs -> obs.problems().stream()
                         .anyMatch(problem -> problem.code() == ProblemCode.CONNECTION_NOT_SECURE
                                 && problem.toString().contains("tls-replication yes")));
@@ -632,7 +632,7 @@ class RedisEngineIT extends RedisContract {
     }
 
     @Test
-    void serverWithFailedSnapshotIsRefusing() throws Exception {
+    void serverWithFailedSnapshotIsRejecting() throws Exception {
         startNodes(1);
         EngineNode<RedisServer> node = nodes.get(0);
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);

@@ -230,7 +230,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 replica,
                 engine(settings(
                         replica, TestAccount.AGENT.password(), replica.startCommand(), ReplicationTls.NONE, agentTls)));
-        unverified.await("the danger is told", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
+        unverified.await("the risk is reported", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
         // In two days.
         assertThat(hasProblem(unverified.probe(), ProblemCode.SERVER_CERTIFICATE_EXPIRING))
                 .isTrue();
@@ -255,7 +255,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         source.awaitState(ServerState.RUNNING);
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         verifying.engine.follow(new FollowRequest(source.server.address(), false), EngineNode.TIMEOUT);
-        verifying.await("the right one is followed", Observation::receiving);
+        verifying.await("replication from the correct source", Observation::receiving);
         assertThat(replicaStatus(replica, "_SSL_Verify_Server_Cert")).isEqualTo("Yes");
     }
 
@@ -370,7 +370,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         for (Misconfiguration misconfig : misconfigurations()) {
             replica.server.executeAsRoot(misconfig.revertSql().toArray(new String[0]));
         }
-        replica.await("no obstacle", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await("no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
 
         executeWithoutBinlog(replica.server, "INSERT INTO app.writes VALUES (901)");
         // After so many restarts of replication MariaDB may need its agent, who works only while it looks.
@@ -384,7 +384,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .hasSizeLessThanOrEqualTo(MAX_PROBLEM_LENGTH);
         executeWithoutBinlog(replica.server, "DELETE FROM app.writes WHERE id=901");
         replica.server.executeAsRoot(startApplierSql());
-        replica.await("no obstacle", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await("no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
 
         // The primary is one already: there it is a problem.
         primary.server.executeAsRoot("SET GLOBAL binlog_format=STATEMENT");
@@ -409,7 +409,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         awaitProblem(replica, ProblemCode.DELAYED_REPLICA, "3600 s");
         replica.await("promoted last", obs -> obs.priority() == Observation.LAST_PRIORITY);
         replica.await("receiving", Observation::receiving);
-        primary.await("an acknowledger", obs -> obs.syncReplicas() == 1);
+        primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
         for (int id = 2; id <= 5; id++) {
             primary.write(id);
         }
@@ -533,7 +533,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 return;
             }
             primary.engine.promote(new PromoteRequest(1 + id, "", 0), () -> true, EngineNode.TIMEOUT);
-            primary.await("an acknowledger", obs -> obs.syncReplicas() == 1);
+            primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
         }
     }
 
@@ -801,9 +801,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 "SET GLOBAL read_only=0",
                 "SET GLOBAL group_concat_max_len=2048",
                 "ALTER USER '" + TestAccount.REPLICATION.user() + "'@'%' WITH MAX_USER_CONNECTIONS 3",
-                "CREATE USER 'shop'@'%' IDENTIFIED BY 'lab-shop'",
+                "CREATE USER 'shop'@'%' IDENTIFIED BY 'secret-shop'",
                 "GRANT ALL ON *.* TO 'shop'@'%'",
-                "CREATE USER 'deploy'@'localhost' IDENTIFIED BY 'lab-deploy'",
+                "CREATE USER 'deploy'@'localhost' IDENTIFIED BY 'secret-deploy'",
                 "CREATE TABLE app.old (id INT) ENGINE=MyISAM",
                 "INSERT INTO app.old VALUES (1)",
                 "CREATE TABLE app.log (line LONGTEXT) ENGINE=InnoDB");
@@ -817,9 +817,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                     allowRootWritesSql(),
                     "CREATE TABLE app.card (id INT PRIMARY KEY, code INT, UNIQUE KEY code (code)) ENGINE=InnoDB",
                     "CREATE ROLE writer",
-                    "CREATE USER 'teller'@'%' IDENTIFIED BY 'lab-teller'",
+                    "CREATE USER 'teller'@'%' IDENTIFIED BY 'secret-teller'",
                     "GRANT writer TO 'teller'@'%'",
-                    "CREATE USER 'guest'@'%' IDENTIFIED BY 'lab-guest'");
+                    "CREATE USER 'guest'@'%' IDENTIFIED BY 'secret-guest'");
         }
         group.servers()
                 .get(1)
@@ -973,7 +973,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         primary.write(1);
         replica.engine.seal(EngineNode.TIMEOUT);
         fence(replica);
-        primary.await("no acknowledger", obs -> obs.syncReplicas() == 0);
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
         Set<Long> acknowledged = ConcurrentHashMap.newKeySet();
         AtomicBoolean done = new AtomicBoolean();
         ExecutorService clients = Executors.newFixedThreadPool(4);
@@ -997,7 +997,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             assertThat(acknowledged).isEmpty();
             replica.awaitState(ServerState.RUNNING);
             replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
-            primary.await("writes go on", obs -> acknowledged.size() > 10);
+            primary.await("writes continue", obs -> acknowledged.size() > 10);
         } finally {
             done.set(true);
             clients.shutdownNow();
@@ -1012,7 +1012,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         EngineNode<SqlServer> replica = nodes.get(1);
         replica.server.kill9();
         replica.server.awaitExit(EngineNode.TIMEOUT);
-        primary.await("no acknowledger", obs -> obs.syncReplicas() == 0);
+        primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
         int limit = 24;
         limitConnections(primary.server, limit);
         List<CompletableFuture<Void>> writes = new ArrayList<>();
@@ -1152,7 +1152,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         verifyReplicates(external, member, 1);
         long nextScan = System.nanoTime() + 6_000_000_000L;
         // The agent looks for other channels every five seconds.
-        member.await("a look at all channels", o -> System.nanoTime() - nextScan > 0);
+        member.await("a probe of all channels", o -> System.nanoTime() - nextScan > 0);
         member.engine.seal(EngineNode.TIMEOUT);
         verifyReplicates(external, member, 2);
         member.engine.promote(new PromoteRequest(2, "", 0), () -> true, EngineNode.TIMEOUT);

@@ -64,13 +64,13 @@ class DurabilityIT {
                 .filter(server -> server != primary)
                 .findFirst()
                 .orElseThrow();
-        try (SqlServer outsider = mysql ? new MysqlServer(spec) : new MariadbServer(spec)) {
-            outsider.start();
-            outsider.awaitReady(TIMEOUT);
+        try (SqlServer unmanaged = mysql ? new MysqlServer(spec) : new MariadbServer(spec)) {
+            unmanaged.start();
+            unmanaged.awaitReady(TIMEOUT);
             String semiSync = "SET GLOBAL " + (mysql ? "rpl_semi_sync_replica_enabled" : "rpl_semi_sync_slave_enabled");
-            outsider.executeAsRoot(semiSync + "=0");
-            outsider.provisionReplicaOf(primary);
-            outsider.replicateManually(primary);
+            unmanaged.executeAsRoot(semiSync + "=0");
+            unmanaged.provisionReplicaOf(primary);
+            unmanaged.replicateManually(primary);
             awaitDumpThreads(primary, MEMBERS);
             member.kill9();
             cluster.api()
@@ -80,15 +80,15 @@ class DurabilityIT {
                             TIMEOUT,
                             g -> g.members().stream().anyMatch(m -> m.role().equals("out-of-sync")));
             assertThat(eventMessages(cluster, "unmanaged-acks-changed"))
-                    .as("an asynchronous outsider does no harm")
+                    .as("an asynchronous unmanaged replica does no harm")
                     .isEmpty();
 
-            outsider.executeAsRoot("STOP REPLICA", semiSync + "=1", "START REPLICA");
-            String identity = outsider.queryAsRoot(mysql ? "SELECT @@server_uuid" : "SELECT @@server_id");
+            unmanaged.executeAsRoot("STOP REPLICA", semiSync + "=1", "START REPLICA");
+            String identity = unmanaged.queryAsRoot(mysql ? "SELECT @@server_uuid" : "SELECT @@server_id");
             cluster.api()
                     .await(
                             TestCluster.GROUP,
-                            "names the outsider",
+                            "names the unmanaged replica",
                             TIMEOUT,
                             g -> g.problems().stream()
                                     .anyMatch(p -> p.code() == ProblemCode.UNMANAGED_SYNC_REPLICAS
@@ -129,14 +129,14 @@ class DurabilityIT {
         long before = eventCount(cluster, "required-acks-changed");
         primary.executeAsRoot("SET GLOBAL " + setting + "=" + (mysql ? "1000" : "0"));
         await(
-                "the log says that commits waited for fewer, and that they wait again",
+                "the log records that the required acks drifted and were restored",
                 () -> eventCount(cluster, "required-acks-changed") >= before + 2);
         assertThat(eventMessages(cluster, "required-acks-changed"))
                 .anyMatch(text -> text.contains("commits wait for 0 acknowledgements (before: 1)"));
         GroupView group = cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "has commits wait again",
+                        "has restored the required acks",
                         TIMEOUT,
                         g -> g.guarantees().requiredAcks() == 1
                                 && g.problems().stream()
@@ -161,7 +161,7 @@ class DurabilityIT {
         cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "tells of the replica that somebody meddled with",
+                        "reports the replica whose settings were changed",
                         TIMEOUT,
                         g -> g.problems().stream()
                                 .anyMatch(p -> p.code() == ProblemCode.SERVER_CHANGED_EXTERNALLY
@@ -185,7 +185,7 @@ class DurabilityIT {
             cluster.api()
                     .await(
                             TestCluster.GROUP,
-                            "says that writes wait",
+                            "reports blocked writes",
                             TIMEOUT,
                             g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.WRITES_WAITING_FOR_ACKS));
             String reason =
@@ -202,7 +202,7 @@ class DurabilityIT {
                     "the shop must go on");
             assertThat(result.exitCode()).as(result.combined()).isZero();
             assertThat(result.out()).contains("lossless, on-no-sync-replica degrade (before: lossless");
-            await("the log says that the group is degraded", () -> eventCount(cluster, "degraded") == 1);
+            await("the log records that the group is degraded", () -> eventCount(cluster, "degraded") == 1);
             load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, TIMEOUT);
 
             long epoch = cluster.api()
@@ -212,7 +212,7 @@ class DurabilityIT {
             cluster.api()
                     .await(
                             TestCluster.GROUP,
-                            "refuses an automatic switch that could lose writes",
+                            "blocks a failover that could lose writes",
                             TIMEOUT,
                             g -> g.problems().stream().anyMatch(p -> p.code() == ProblemCode.FAILOVER_BLOCKED));
             for (SqlServer replica : replicas) {
@@ -262,7 +262,7 @@ class DurabilityIT {
         cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "waits for nobody",
+                        "requires no acks",
                         TIMEOUT,
                         g -> g.guarantees().durability().equals("bounded to 5000 ms")
                                 && g.guarantees().requiredAcks() == 0);

@@ -134,7 +134,7 @@ class ElasticsearchFaultsIT {
             injectFault.apply(node);
             await(testCluster, message, group -> hasProblem(group, cluster, message));
             double reportedMillis = millisSince(faultedAt);
-            await(testCluster, "leaves it out of its names", group -> isDnsServed(group) && !dnsContains(group, node));
+            await(testCluster, "removes it from DNS", group -> isDnsServed(group) && !dnsContains(group, node));
             double dnsRemovalMillis = millisSince(faultedAt);
             load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);
             double writesMillis = millisSince(faultedAt);
@@ -147,7 +147,7 @@ class ElasticsearchFaultsIT {
             }
             System.out.printf(
                     Locale.ROOT,
-                    "ELASTICSEARCH: a node is %s: told after %.0f ms, not in the names after %.0f ms, %d writes later after %.0f ms, longest silence %.0f ms%n",
+                    "ELASTICSEARCH: a node is %s: reported after %.0f ms, removed from DNS after %.0f ms, %d writes later after %.0f ms, longest write outage %.0f ms%n",
                     state,
                     reportedMillis,
                     dnsRemovalMillis,
@@ -164,11 +164,11 @@ class ElasticsearchFaultsIT {
             throws IOException {
         long epoch = currentGroup(testCluster).epoch();
         request(cluster, "PUT", "/stray?wait_for_active_shards=0", UNASSIGNABLE_SHARD);
-        GroupView view = await(testCluster, "tells of the shard", g -> hasProblem(g, cluster, "shard 0 of stray"));
+        GroupView view = await(testCluster, "reports the shard", g -> hasProblem(g, cluster, "shard 0 of stray"));
         System.out.println("ELASTICSEARCH: " + view.problems());
         assertThat(view.epoch()).as("no switch").isEqualTo(epoch);
         request(cluster, "DELETE", "/stray", "");
-        await(testCluster, "tells of the shard no more", g -> !hasProblem(g, cluster, "shard"));
+        await(testCluster, "no longer reports the shard", g -> !hasProblem(g, cluster, "shard"));
         logProgress("a shard was missing");
     }
 
@@ -181,11 +181,11 @@ class ElasticsearchFaultsIT {
             request(cluster, "PUT", "/_cluster/settings", EXCEEDED_WATERMARKS);
             GroupView view = await(
                     testCluster,
-                    "tells of the disk",
+                    "reports the disk",
                     g -> hasProblem(g, cluster, "flood-stage", "the fullest disk is on node"));
             System.out.println("ELASTICSEARCH: " + view.problems());
             logProgress("a disk was full");
-            assertThat(view.epoch()).as("no switch by itself").isEqualTo(epoch);
+            assertThat(view.epoch()).as("no automatic switch").isEqualTo(epoch);
             CommandOutput promoted = hactl(
                     testCluster,
                     "promote",
@@ -197,8 +197,8 @@ class ElasticsearchFaultsIT {
             assertThat(promoted.exitCode()).as(promoted.combined()).isZero();
             load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);
             // Fenced it takes no other setting: not before it follows.
-            await(testCluster, "lets the disks have room", g -> tryApplySettings(cluster, DEFAULT_WATERMARKS));
-            await(testCluster, "tells of the disk no more", g -> !hasProblem(g, cluster, "flood-stage"));
+            await(testCluster, "has free disk space again", g -> tryApplySettings(cluster, DEFAULT_WATERMARKS));
+            await(testCluster, "no longer reports the disk", g -> !hasProblem(g, cluster, "flood-stage"));
         }
         checkHistory(testCluster, "a full disk", cluster, List.of(load));
     }
@@ -288,21 +288,21 @@ class ElasticsearchFaultsIT {
         List<WriteHistory.Acknowledgement> acks =
                 loads.stream().flatMap(load -> load.history().acks().stream()).toList();
         Set<Long> present = new HashSet<>(cluster.servers().dataClient().storedIds(newPrimary, 0));
-        HistoryChecker.CheckResult verdict = HistoryChecker.check(
+        HistoryChecker.CheckResult result = HistoryChecker.check(
                 List.of(oldPrimary.address(), newPrimary.address()), acks, List.of(), List.of(), present, true);
-        assertThat(verdict.lost()).as("%s: acknowledged and lost", description).isEmpty();
-        assertThat(verdict.splitBrainWrites())
+        assertThat(result.lost()).as("%s: acknowledged and lost", description).isEmpty();
+        assertThat(result.splitBrainWrites())
                 .as("%s: two writers", description)
                 .isEmpty();
         assertThat(cluster.api().switches(TestCluster.GROUP).get(0).safety().proof())
                 .contains("lossless");
-        logProgress(description + ": nothing is lost, and two writers there were never");
+        logProgress(description + ": no lost writes and no split brain");
         return newPrimary;
     }
 
     /** Waits until all is well, and hands back the primary. Nodes that an agent has killed are started, as a service manager does. */
     private static ElasticsearchCluster awaitRecovered(TestCluster cluster) {
-        await(cluster, "is whole, without any problem", group -> {
+        await(cluster, "has recovered and has no problems", group -> {
             cluster.servers().group().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
             return ArbiterApi.isRecovered(group, 2) && group.problems().isEmpty();
         });

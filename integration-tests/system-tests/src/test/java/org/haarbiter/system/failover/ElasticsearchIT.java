@@ -120,7 +120,7 @@ class ElasticsearchIT {
         cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "has no class any more, and the DNS neither",
+                        "has removed the class and its DNS name",
                         TIMEOUT,
                         group -> group.dns().state().equals("served")
                                 && group.dns().desired().stream()
@@ -152,7 +152,7 @@ class ElasticsearchIT {
 
     /** Nodes that an agent has killed are started, as a service manager does. */
     private static void awaitRecovered(TestCluster cluster) {
-        cluster.api().await(TestCluster.GROUP, "is whole", TIMEOUT, group -> {
+        cluster.api().await(TestCluster.GROUP, "has recovered", TIMEOUT, group -> {
             cluster.servers().group().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
             return ArbiterApi.isRecovered(group, MEMBERS);
         });
@@ -183,7 +183,7 @@ class ElasticsearchIT {
                     .api()
                     .await(
                             TestCluster.GROUP,
-                            "tells of the node that has ended, and its names leave it out",
+                            "reports the exited node, and removes it from DNS",
                             TIMEOUT,
                             group -> reportsDeadNode(group, cluster.name(), elected.name())
                                     && group.dns().state().equals("served")

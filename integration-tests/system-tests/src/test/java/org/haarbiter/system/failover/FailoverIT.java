@@ -180,7 +180,7 @@ class FailoverIT {
         GroupView group = cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "shows the old primary closed",
+                        "shows the old primary fenced",
                         TIMEOUT,
                         g -> g.members().stream()
                                 .anyMatch(m -> m.name().equals(oldPrimary)

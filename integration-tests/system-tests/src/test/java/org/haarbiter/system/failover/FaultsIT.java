@@ -29,9 +29,9 @@ class FaultsIT {
 
     @ParameterizedTest
     @CsvSource({
-        "MYSQL, cut-site stop-agent",
-        "MARIADB, primary-mute primary-deaf",
-        "REDIS, stop-primary cut-primary kill-primary-while-copying restart-primary-empty kill-primary-and-replica kill-leader-and-primary"
+        "MYSQL, partition-site freeze-agent",
+        "MARIADB, drop-primary-outbound drop-primary-inbound",
+        "REDIS, freeze-primary partition-primary kill-primary-during-resync restart-primary-empty kill-primary-and-replica kill-leader-and-primary"
     })
     void groupRecoversFromFaultsWithoutInvariantViolations(TestClusterSpec.Engine engine, String scenarios)
             throws IOException, SQLException {
@@ -46,7 +46,7 @@ class FaultsIT {
                         FaultScenarioRunner.run(cluster, FaultScenarios.named(name), new Random(firstId), firstId);
                 System.out.println(result.summary());
                 assertThat(result.violations())
-                        .as("what broke in %s: %s", name, result)
+                        .as("failures in %s: %s", name, result)
                         .isEmpty();
                 firstId += SiteClients.IDS_PER_RUN;
             }

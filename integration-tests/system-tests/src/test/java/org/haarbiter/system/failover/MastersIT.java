@@ -113,7 +113,7 @@ class MastersIT {
             masters.forEach(m -> cluster.master(m).kill9());
             String newLeader = awaitOtherLeader(leader);
             System.out.printf(
-                    "%s killed, %s leads as the admin API says after %.0f ms%n",
+                    "%s killed, %s is the leader in the admin API after %.0f ms%n",
                     masters, newLeader, (System.nanoTime() - killedAt) / 1e6);
             WriteHistory after = verifyWritesOutlastLease(load, killedAt);
             assertThat(after.acks()).allSatisfy(a -> assertThat(a.server()).isEqualTo(primary.address()));
@@ -131,7 +131,7 @@ class MastersIT {
         load.awaitAcknowledged(
                 load.history().ids().size() + RATE * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 1), TIMEOUT);
         WriteHistory history = load.history().between(sinceNanos, System.nanoTime());
-        System.out.printf("longest silence %.0f ms%n", history.maxGapMillis());
+        System.out.printf("longest write outage %.0f ms%n", history.maxGapMillis());
         assertThat(history.maxGapMillis())
                 .as("ms without an acknowledged write")
                 .isLessThan(TestClusterSpec.LONG_LEASE_MILLIS);
@@ -211,9 +211,9 @@ class MastersIT {
             verifyWritesOutlastLease(load, killedAt);
 
             peer.kill9();
-            awaitTrue("a primary that can't ask a peer is fenced", () -> readOnlyIs("1", primary));
+            awaitTrue("a primary that can't reach a peer is fenced", () -> readOnlyIs("1", primary));
             peer.start();
-            awaitTrue("it opens again when all its peers permit it", () -> readOnlyIs("0", primary));
+            awaitTrue("it is writable again when all peers grant a lease", () -> readOnlyIs("0", primary));
             load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
 
             for (String master : cluster.masters().names()) {
@@ -329,7 +329,7 @@ class MastersIT {
         GroupView current = group();
         assertThat(current.epoch()).as("epoch").isEqualTo(before.epoch());
         assertThat(current.primary()).isEqualTo(before.primary());
-        assertThat(switches()).as("switches on record").hasSize(switches);
+        assertThat(switches()).as("switches in the audit log").hasSize(switches);
     }
 
     private interface Condition {

@@ -84,6 +84,6 @@ class RepeatedFailoverIT {
     }
 
     private static CommandOutput ack(TestCluster cluster) throws Exception {
-        return HactlRunner.capture(cluster, "ack", TestCluster.GROUP, "--reason", "seen, the hosts are looked at");
+        return HactlRunner.capture(cluster, "ack", TestCluster.GROUP, "--reason", "the hosts are being checked");
     }
 }

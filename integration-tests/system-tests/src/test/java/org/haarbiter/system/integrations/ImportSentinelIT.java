@@ -101,7 +101,7 @@ class ImportSentinelIT {
         Map<String, ChildProcess> agents = new TreeMap<>();
         List<SentinelProcess> sentinels = new ArrayList<>();
         try (TestCluster cluster = TestCluster.open(
-                        TestClusterSpec.of(TestClusterSpec.Engine.REDIS, workDir.resolve("arena"), false)
+                        TestClusterSpec.of(TestClusterSpec.Engine.REDIS, workDir.resolve("cluster"), false)
                                 .withMembers(2)
                                 .withProfile("normal"));
                 ReplicatedGroup<RedisServer> cache = startServers(workDir, MEMBERS)) {

@@ -179,7 +179,7 @@ class IntegrationsIT {
     }
 
     private static void awaitNoDifference(TestCluster cluster) {
-        await("every server to be seen to say the usual", () -> {
+        await("every DNS server to be verified", () -> {
             CommandOutput diff = diff(cluster);
             return diff.exitCode() == 0 && diff.out().contains("no difference");
         });
@@ -340,7 +340,7 @@ class IntegrationsIT {
 
     /** The server says itself that it hasn't heard of a leader for a while. */
     private static void awaitStaleState(HostPort server) {
-        await(server + " tells how old its knowledge is", () -> {
+        await(server + " reports its staleness", () -> {
             String age = String.join(" ", DnsQuery.query(server, "_ha-state." + TestCluster.ZONE, "TXT"));
             Matcher millis = LEADER_LAST_SEEN.matcher(age);
             return millis.find() && Long.parseLong(millis.group(1)) > 1_000;

@@ -161,7 +161,7 @@ class SentinelClientsIT {
             long deadline = System.nanoTime() + TIMEOUT.toNanos();
             while (notificationsWith(message).size() < connections.size()) {
                 assertThat(System.nanoTime())
-                        .as("every master says '%s': %s", message, notifications)
+                        .as("every master reports '%s': %s", message, notifications)
                         .isLessThan(deadline);
                 TimeUnit.MILLISECONDS.sleep(2);
             }
@@ -244,13 +244,13 @@ class SentinelClientsIT {
                 cluster.recover(TIMEOUT);
                 applications.values().forEach(Application::takeMaxGapMillis);
                 DatabaseServer second = cluster.awaitPrimary(TIMEOUT);
-                cluster.switchOver(first.name(), "the planned one");
+                cluster.switchOver(first.name(), "the switchover");
                 cluster.recover(TIMEOUT);
                 SwitchView switchover = switchFrom(cluster, second);
                 assertThat(switchover.to()).isEqualTo(first.name());
                 subscribers.awaitNotified(cluster, switchover);
                 awaitAll(applications, System.nanoTime());
-                printGaps("planned switch", applications);
+                printGaps("switchover", applications);
             } finally {
                 for (Application application : applications.values()) {
                     application.close();
@@ -268,6 +268,6 @@ class SentinelClientsIT {
 
     private static void printGaps(String description, Map<String, Application> applications) {
         applications.forEach((name, application) -> System.out.printf(
-                Locale.ROOT, "%s: %s was silent for %.0f ms%n", description, name, application.takeMaxGapMillis()));
+                Locale.ROOT, "%s: %s had a write outage of %.0f ms%n", description, name, application.takeMaxGapMillis()));
     }
 }

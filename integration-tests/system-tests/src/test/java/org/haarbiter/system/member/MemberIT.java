@@ -50,10 +50,10 @@ class MemberIT {
             assertThat(result.out())
                     .contains(" 0 older than the required version")
                     .doesNotContain(" 0.0 % of them");
-            CommandOutput verdict = fleet.runCommand("verify", "--wait", "120", "--ledger", ledger);
-            System.out.println("MEMBER: " + verdict.combined().strip());
-            assertThat(verdict.exitCode()).as(verdict.combined()).isZero();
-            assertThat(verdict.out())
+            CommandOutput verification = fleet.runCommand("verify", "--wait", "120", "--ledger", ledger);
+            System.out.println("MEMBER: " + verification.combined().strip());
+            assertThat(verification.exitCode()).as(verification.combined()).isZero();
+            assertThat(verification.out())
                     .contains(
                             " 0 lost, ",
                             " 0 with two members; ",
@@ -125,9 +125,9 @@ class MemberIT {
             corrupted += Integer.parseInt(
                     primary.queryAsRoot("SELECT COUNT(*) FROM member_" + i + ".binding WHERE platform='raw'"));
         }
-        CommandOutput verdict = fleet.runCommand("verify", "--wait", "0", "--ledger", ledger);
-        assertThat(verdict.exitCode()).as(verdict.combined()).isEqualTo(1);
-        assertThat(verdict.out())
+        CommandOutput verification = fleet.runCommand("verify", "--wait", "0", "--ledger", ledger);
+        assertThat(verification.exitCode()).as(verification.combined()).isEqualTo(1);
+        assertThat(verification.out())
                 .contains(" " + corrupted + " accounts not settled")
                 .doesNotContain(" 0 stale in derived stores");
         assertThat(fleet.runCommand("audit", "--repair", "--wait", "0").out())

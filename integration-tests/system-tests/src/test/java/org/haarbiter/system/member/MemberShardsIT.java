@@ -284,12 +284,12 @@ class MemberShardsIT {
                         ledgerEntry(30, false, 1, BERTA, "ok", 3)),
                 " 1 members with a version regression");
         for (Map.Entry<List<LedgerEntry>, String> ledger : ledgers.entrySet()) {
-            LedgerChecker verdict =
+            LedgerChecker result =
                     LedgerChecker.check(ledger.getKey(), settings.shards(), shards, audit, Duration.ZERO);
-            assertThat(verdict.passed())
-                    .as("%s: %s", ledger.getKey(), verdict)
+            assertThat(result.passed())
+                    .as("%s: %s", ledger.getKey(), result)
                     .isEqualTo(ledger.getValue().isEmpty());
-            assertThat(verdict.toString()).contains(ledger.getValue());
+            assertThat(result.toString()).contains(ledger.getValue());
         }
     }
 
@@ -342,7 +342,7 @@ class MemberShardsIT {
         first.awaitExit(TIMEOUT);
         assertThat(bindings.memberOf(BERTA)).isNull();
         await(
-                "the second one mends it",
+                "the second one repairs it",
                 () -> !primary.queryAsRoot(
                                 "SELECT COUNT(*) FROM member_0.finding WHERE kind='missing-owner' AND repaired")
                         .equals("0"));

@@ -129,7 +129,7 @@ class BadInputIT {
             cluster.api()
                     .await(
                             TestCluster.GROUP,
-                            "is open in spite of DNS",
+                            "is writable despite the DNS failure",
                             TIMEOUT,
                             g -> g.members().stream()
                                     .anyMatch(m -> m.role().equals("primary")
@@ -152,7 +152,7 @@ class BadInputIT {
             outage = load.awaitOutageEnd(faultedAt, oldPrimary.address(), TIMEOUT);
             load.awaitAcknowledged(load.history().ids().size() + 50, TIMEOUT);
         }
-        System.out.println("with a silent DNS server the first write at the new primary came after "
+        System.out.println("with an unresponsive DNS server the first write at the new primary came after "
                 + outage.firstNewMillis() + " ms");
         SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(outage.newServer());
         assertThat(awaitOutput(cluster, "DNS_PENDING", "status")).contains(newPrimary.name());

@@ -305,7 +305,7 @@ class GettingStartedIT {
 
     /** A server that its agent has killed is started, as a service manager does. */
     private static void awaitHealthy(ArbiterApi api, String group, List<? extends DatabaseServer> servers) {
-        api.await(group, "is well", TIMEOUT, view -> {
+        api.await(group, "is healthy", TIMEOUT, view -> {
             servers.stream().filter(server -> !server.isAlive()).forEach(GettingStartedIT::restart);
             return view.state().equals("ok")
                     && view.problems().stream().allMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN)
@@ -334,7 +334,7 @@ class GettingStartedIT {
                 return account.password();
             }
         }
-        throw new AssertionError("the page has an account '" + user + "' that the lab doesn't know");
+        throw new AssertionError("the page has an account '" + user + "' that the testkit does not define");
     }
 
     /** The lab makes the data; then the server starts with the configuration that the page names. */

@@ -101,7 +101,7 @@ class MultiClusterIT {
                 setMasters(cluster, cluster.masters().agentListenerAddresses().get(0) + "\", \"" + EAST_AGENTS);
                 east.await(
                         TestCluster.GROUP,
-                        "is heard whole",
+                        "has reports from all members",
                         TIMEOUT,
                         g -> g.registration() != null
                                 && g.registration().pendingMembers().isEmpty());
@@ -132,7 +132,7 @@ class MultiClusterIT {
                 load.awaitAcknowledged(load.history().ids().size() + WRITES, TIMEOUT);
                 assertThat(load.failures()).as("writes that failed").isEqualTo(failures);
                 System.out.printf(
-                        "three moves: longest silence of writes %.0f ms%n",
+                        "three moves: longest write outage %.0f ms%n",
                         load.history().maxGapMillis());
 
                 while (!hactl(0, "group", "list", "--cluster", "west").out().contains("No groups")) {
@@ -194,7 +194,7 @@ class MultiClusterIT {
             browser.await(".clusters", "1 group, leader m1");
             browser.assertUsable("the fleet of two clusters");
             browser.click(".row a");
-            browser.await(".brand", "arena");
+            browser.await(".brand", "staging");
         }
     }
 
@@ -203,7 +203,7 @@ class MultiClusterIT {
         Path file = Files.writeString(
                 directory.resolve("ha-master.yaml"),
                 Files.readString(workDir.resolve("m1").resolve("ha-master.yaml"))
-                                .replace("cluster-id: arena", "cluster-id: east")
+                                .replace("cluster-id: staging", "cluster-id: east")
                                 .replaceAll("(:17[1237])01", "$151")
                         + "console: {clusters: {west: {masters: [\"" + cluster.masters().adminAddress("m1") + "\"]}}}\n");
         Files.writeString(

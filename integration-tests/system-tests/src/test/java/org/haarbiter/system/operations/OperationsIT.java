@@ -169,7 +169,7 @@ class OperationsIT {
         CommandOutput result = hactl(cluster, arguments);
         assertThat(result.exitCode()).as("%s: %s", List.of(arguments), result).isEqualTo(exitCode);
         assertThat(result.err().lines().toList())
-                .as("what hactl %s says", List.of(arguments))
+                .as("output of hactl %s", List.of(arguments))
                 .singleElement()
                 .asString()
                 .startsWith("hactl: ")
@@ -382,7 +382,7 @@ class OperationsIT {
         assertThat(hactlOk(cluster, "group", "history", GROUP)).contains(" so far", "failover", "switchover");
         assertThat(hactlOk(cluster, "report", "--since", "1h")).contains(GROUP);
         assertThat(Files.readAllLines(hookLog))
-                .as("what the hooks were told")
+                .as("the hooks' environment")
                 .anyMatch(line -> line.startsWith("before switchover "))
                 .anyMatch(line -> line.startsWith("after switchover ") && line.endsWith(" completed"))
                 .anyMatch(line -> line.startsWith("after failover ") && line.endsWith(" completed"))
@@ -422,7 +422,7 @@ class OperationsIT {
             return start;
         });
         SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
-        assertThat(result.join().out()).as("says how long writes were frozen").contains("without writes (write pause)");
+        assertThat(result.join().out()).as("reports the write pause").contains("without writes (write pause)");
         verifySwitchoverCompleted(cluster, result.join(), oldPrimary, newPrimary);
         verifyHistory(cluster, "switchover", loadResult, newPrimary);
         verifyAuditLog(cluster, "switchover", reason, oldPrimary, newPrimary);
@@ -483,7 +483,7 @@ class OperationsIT {
         cluster.api()
                 .await(
                         GROUP,
-                        "has " + oldPrimary.name() + " back, or says what keeps it away",
+                        "has " + oldPrimary.name() + " back, or reports why it is out of sync",
                         TIMEOUT,
                         g -> g.members().stream()
                                 .anyMatch(m -> m.name().equals(oldPrimary.name())
@@ -498,7 +498,7 @@ class OperationsIT {
         cluster.api()
                 .await(
                         GROUP,
-                        "shows " + oldPrimary.name() + " dead and without permission",
+                        "shows " + oldPrimary.name() + " dead and without a lease",
                         TIMEOUT,
                         g -> g.members().stream()
                                 .anyMatch(m -> m.name().equals(oldPrimary.name())
@@ -736,7 +736,7 @@ class OperationsIT {
             TestCluster cluster, String operation, LoadResult loadResult, SqlServer newPrimary) {
         WriteHistory history = loadResult.history();
         System.out.printf(
-                "%s %s: silence %.0f ms, %d acknowledged, %d lost, two writers %.0f ms%n",
+                "%s %s: outage %.0f ms, %d acknowledged, %d lost, two writers %.0f ms%n",
                 cluster.spec().engine().label(),
                 operation,
                 loadResult.outage().durationMillis(),

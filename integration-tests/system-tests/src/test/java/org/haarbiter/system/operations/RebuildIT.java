@@ -80,7 +80,7 @@ class RebuildIT {
                         oldPrimary.name(),
                         "--yes",
                         "--reason",
-                        "its history has parted");
+                        "diverged history");
                 System.out.printf(
                         "%s: rebuilt after %.1f s%n%s", engine, (System.nanoTime() - start) / 1e9, result.combined());
                 assertThat(result.exitCode()).as(result.combined()).isZero();
@@ -93,10 +93,10 @@ class RebuildIT {
                     .isEmpty();
             cluster.recover(TIMEOUT);
             assertThat(oldPrimary.queryAsRoot(
-                            "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME='surplus'"))
+                            "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME='errant'"))
                     .isEqualTo("0");
             awaitSameRows(oldPrimary, newPrimary);
-            assertThat(savedErrantTransactions(workDir, oldPrimary)).contains("nobody else has this row");
+            assertThat(savedErrantTransactions(workDir, oldPrimary)).contains("an errant row");
             verifyRebuildIsAudited(cluster, oldPrimary);
             // No position shows the first; the second looks like something that was promised.
             String binlogSql = "SET sql_log_bin=" + (engine == TestClusterSpec.Engine.MYSQL ? 0 : 1);
@@ -116,7 +116,7 @@ class RebuildIT {
         runCommand(cluster, "rebuild", replica, "--yes", "--no-wait");
         runCommand(cluster, "unfence", replica);
         // Not recover: the rebuild ends the server and starts it again itself.
-        cluster.api().await(TestCluster.GROUP, "is whole", TIMEOUT, g -> ArbiterApi.isRecovered(g, MEMBERS));
+        cluster.api().await(TestCluster.GROUP, "has recovered", TIMEOUT, g -> ArbiterApi.isRecovered(g, MEMBERS));
         awaitSameRows(replica, primary);
     }
 
@@ -210,7 +210,7 @@ class RebuildIT {
                     missing.size(),
                     saved.lines().filter(line -> line.contains("@1=")).count());
             assertThat(missing)
-                    .as("acknowledged writes that the new primary lacks")
+                    .as("acknowledged writes that the new primary is missing")
                     .doesNotContainAnyElementsOf(beforeReset)
                     .allSatisfy(id -> assertThat(saved).contains("@1=" + id + " "));
             assertThat(cluster.api().events()).anySatisfy(event -> {
@@ -248,12 +248,12 @@ class RebuildIT {
         }
         oldPrimary.executeAsRoot(
                 "SET GLOBAL read_only=0",
-                "CREATE TABLE app.surplus (id INT PRIMARY KEY, words VARCHAR(40))",
-                "INSERT INTO app.surplus VALUES (1, 'nobody else has this row')");
+                "CREATE TABLE app.errant (id INT PRIMARY KEY, words VARCHAR(40))",
+                "INSERT INTO app.errant VALUES (1, 'an errant row')");
         // More than the commits that a crashed MariaDB server drops and its replica may have: it gives their numbers
         // away again.
         for (int i = 0; i < 20; i++) {
-            oldPrimary.executeAsRoot("UPDATE app.surplus SET id=id+1");
+            oldPrimary.executeAsRoot("UPDATE app.errant SET id=id+1");
         }
         oldPrimary.executeAsRoot("SET GLOBAL read_only=1");
         cluster.agent(oldPrimary.name()).start();
@@ -280,7 +280,7 @@ class RebuildIT {
     private static void verifyRebuildIsAudited(TestCluster cluster, SqlServer oldPrimary) {
         assertThat(cluster.api().events()).anySatisfy(event -> {
             assertThat(event.kind()).isEqualTo("rebuild-started");
-            assertThat(event.message()).contains(oldPrimary.name()).contains("its history has parted");
+            assertThat(event.message()).contains(oldPrimary.name()).contains("diverged history");
             assertThat(event.details()).containsKey("errant_transactions").containsKey("errant_acknowledged");
         });
         assertThat(cluster.api().events()).anySatisfy(event -> {

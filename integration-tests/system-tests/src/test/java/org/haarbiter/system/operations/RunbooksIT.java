@@ -133,7 +133,7 @@ class RunbooksIT {
             Path scheduled = Files.copy(Path.of(newest), RESOURCES.workDir().resolve("scheduled.json"));
             CommandOutput check = haMaster(
                     List.of("restore", "--config", settings("m1").toString(), "--dry-run", scheduled.toString()));
-            assertThat(check.out()).as(check.err()).contains("is intact: cluster arena, 1 group");
+            assertThat(check.out()).as(check.err()).contains("is intact: cluster staging, 1 group");
         }
     }
 

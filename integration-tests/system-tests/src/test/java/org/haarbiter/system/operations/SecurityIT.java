@@ -184,7 +184,7 @@ class SecurityIT {
             assertThat(System.nanoTime()).as("%s is still let in", operator).isLessThan(deadline);
         }
         assertThat(hactl(tokenArgs(), "status").exitCode())
-                .as("nobody else is locked out")
+                .as("no other client is locked out")
                 .isZero();
     }
 
@@ -375,7 +375,7 @@ class SecurityIT {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         CommandOutput last = hactl(authArgs, arguments);
         while (!condition.test(last.out())) {
-            assertThat(System.nanoTime()).as("last said: %s", last.combined()).isLessThan(deadline);
+            assertThat(System.nanoTime()).as("last output: %s", last.combined()).isLessThan(deadline);
             LockSupport.parkNanos(100_000_000);
             last = hactl(authArgs, arguments);
         }

@@ -68,7 +68,7 @@ final class FakeSystemd implements AutoCloseable {
         unit.put("WatchdogSec", "3s");
         writeSystemctl();
         this.listener = new NotifyListener(directory.resolve("notify").toString());
-        this.watcher = new Thread(this::watch, "played-systemd");
+        this.watcher = new Thread(this::watch, "fake-systemd");
         watcher.setDaemon(true);
         watcher.start();
     }

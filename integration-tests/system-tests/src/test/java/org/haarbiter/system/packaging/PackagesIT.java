@@ -208,12 +208,12 @@ class PackagesIT {
         }
         WriteHistory history = load.history().between(start, System.nanoTime());
         System.out.printf(
-                "masters %s and %d agents restarted from %s in %d ms; longest silence of writes %.0f ms%n",
+                "masters %s and %d agents restarted from %s in %d ms; longest write outage %.0f ms%n",
                 masters, servers.size(), root, (System.nanoTime() - start) / 1_000_000, history.maxGapMillis());
         assertThat(failedWrites(load)).as("writes that failed").isEqualTo(failures);
         assertThat(cluster.awaitSteady(TIMEOUT).name()).isEqualTo(primary);
         assertThat(cluster.api().switches(TestCluster.GROUP))
-                .as("switches on record")
+                .as("switches in the audit log")
                 .hasSize(switches);
     }
 

@@ -106,7 +106,7 @@ class SharedAgentIT {
             cluster.api()
                     .await(
                             "c",
-                            "takes writes",
+                            "is writable",
                             TIMEOUT,
                             g -> g.members().stream()
                                     .anyMatch(m -> m.writes().writableEpoch() == g.epoch() && m.healthy()));

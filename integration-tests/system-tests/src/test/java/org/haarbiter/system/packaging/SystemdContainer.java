@@ -102,7 +102,7 @@ final class SystemdContainer implements AutoCloseable {
         // "degraded" where one of the machine's own services can't run here.
         while (!state.out().matches("(running|degraded)\\s*")) {
             assertThat(System.nanoTime())
-                    .as("systemd says: " + state.combined())
+                    .as("systemd reports: " + state.combined())
                     .isLessThan(deadline);
             LockSupport.parkNanos(50_000_000);
             state = run("systemctl is-system-running");

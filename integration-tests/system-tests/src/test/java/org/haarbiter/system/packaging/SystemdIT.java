@@ -74,7 +74,7 @@ class SystemdIT {
                             "SIG%s of the agent: its server refused writes after %d ms and took them again after %d ms%n",
                             signal, fencedAt - faultedAt, writableAt - faultedAt);
                     assertThat(fencedAt - faultedAt)
-                            .as("the fence is up before the masters may give the permission to another")
+                            .as("the server is fenced before the masters can grant another lease")
                             .isLessThan(LEASE_MILLIS);
                 }
                 assertThat(host.runChecked("journalctl -u ha-agent@db1 --output=cat"))
@@ -207,7 +207,7 @@ class SystemdIT {
         GroupView group = cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "is guarded",
+                        "has a watchdog",
                         TIMEOUT,
                         g -> g.guarantees().agentLossProtection().startsWith("not lossless, but fenced in time"));
         String fenceMessage = "the service manager fences it within "
@@ -226,7 +226,7 @@ class SystemdIT {
         load.awaitAcknowledged(load.history().ids().size() + 4 * WRITES, TIMEOUT);
         WriteHistory history = load.history().between(start, System.nanoTime());
         System.out.printf(
-                "%s: restarted, ready %d ms after the stop began; longest silence of writes %.0f ms;"
+                "%s: restarted, ready %d ms after the stop began; longest write outage %.0f ms;"
                         + " longest time between two feeds %d ms%n",
                 cluster.spec().engine(),
                 (readyAt - stoppedAt) / 1_000_000,
@@ -236,7 +236,7 @@ class SystemdIT {
         assertThat(cluster.api().group(TestCluster.GROUP)).isNotNull();
         assertThat(cluster.awaitSteady(TIMEOUT).name()).isEqualTo(primary.name());
         assertThat(cluster.api().switches(TestCluster.GROUP))
-                .as("switches on record")
+                .as("switches in the audit log")
                 .hasSize(switches);
         assertThat(systemd.pingCount()).isGreaterThan(pings + 4);
         assertThat(systemd.maxPingGapMillis())
@@ -264,7 +264,7 @@ class SystemdIT {
         GroupView after = cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "is open, and every agent is heard",
+                        "is writable, and every agent reports",
                         TIMEOUT,
                         g -> g.phase().equals("steady")
                                 && g.members().stream().noneMatch(m -> m.state().equals("unreachable"))
@@ -274,7 +274,7 @@ class SystemdIT {
         load.awaitAcknowledged(load.history().ids().size() + 2 * WRITES, TIMEOUT);
         assertThat(load.history().provenTwoWritersMillis()).isZero();
         System.out.printf(
-                "%s: frozen; after %d ms the watchdog's verdict, %d ms the last write, %d ms the hook's end, %d ms the agent"
+                "%s: frozen; after %d ms the watchdog timeout, %d ms the last write, %d ms the hook's end, %d ms the agent"
                         + " back; then epoch %d, primary %s (was %s)%n",
                 cluster.spec().engine(),
                 (watchdogAt - frozenAt) / 1_000_000,

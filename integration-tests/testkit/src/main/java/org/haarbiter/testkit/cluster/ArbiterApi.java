@@ -88,7 +88,7 @@ public final class ArbiterApi {
     public String awaitSteady(String group, Duration timeout) {
         return await(
                         group,
-                        "has an open primary and DNS shows it",
+                        "has a writable primary that DNS resolves to",
                         timeout,
                         g -> g.phase().equals("steady")
                                 && open(g)
@@ -107,7 +107,7 @@ public final class ArbiterApi {
 
     /** Waits until all members are there, healthy, with commits waiting for as many acknowledgements as they should. */
     public void awaitRecovered(String group, int members, Duration timeout) {
-        await(group, "is whole", timeout, g -> isRecovered(g, members));
+        await(group, "has recovered", timeout, g -> isRecovered(g, members));
     }
 
     /**
@@ -132,7 +132,7 @@ public final class ArbiterApi {
     public boolean awaitRecoveredOrDiverged(String group, int members, Duration timeout) {
         GroupView view = await(
                 group,
-                "is whole, or keeps a member away",
+                "has recovered, or has an out-of-sync member",
                 timeout,
                 g -> isRecovered(g, members) || g.members().stream().anyMatch(ArbiterApi::needsRebuild));
         return isRecovered(view, members);
@@ -204,7 +204,7 @@ public final class ArbiterApi {
         } catch (RuntimeException e) {
             throw e;
         } catch (Exception e) {
-            throw new IllegalStateException("can't ask " + admin, e);
+            throw new IllegalStateException("can't query " + admin, e);
         }
     }
 
@@ -236,7 +236,7 @@ public final class ArbiterApi {
     public CommandResult command(AdminCommand command) throws IOException {
         CommandResult result = firstResponse(master -> post(master, command));
         if (result == null) {
-            throw new IOException("no master takes the command", lastError);
+            throw new IOException("no master accepts the command", lastError);
         }
         return result;
     }
@@ -319,7 +319,7 @@ public final class ArbiterApi {
             } catch (RuntimeException e) {
                 throw e;
             } catch (Exception e) {
-                throw new IllegalStateException("can't ask " + master, e);
+                throw new IllegalStateException("can't query " + master, e);
             }
         }
         lastError = error;

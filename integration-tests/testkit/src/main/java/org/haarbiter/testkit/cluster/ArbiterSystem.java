@@ -38,7 +38,7 @@ public record ArbiterSystem(TestCluster cluster) implements HaSystem {
 
     @Override
     public void switchOver() throws IOException {
-        cluster.switchOver("", "measuring a planned switch");
+        cluster.switchOver("", "measuring a switchover");
     }
 
     @Override

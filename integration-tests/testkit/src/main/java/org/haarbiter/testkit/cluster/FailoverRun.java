@@ -167,7 +167,7 @@ public final class FailoverRun {
         } catch (IOException | RuntimeException e) {
             throw e;
         } catch (Exception e) {
-            throw new IOException("can't read from " + finalPrimary.name() + " what the client wrote", e);
+            throw new IOException("can't read from " + finalPrimary.name() + " the client's writes", e);
         }
     }
 }

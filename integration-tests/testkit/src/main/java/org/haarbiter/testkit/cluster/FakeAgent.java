@@ -310,7 +310,7 @@ public final class FakeAgent implements LinkClientListener {
 
     @Override
     public void onResponse(HostPort peer, PeerLeaseResponse response) {
-        throw new IllegalStateException("asked no other agent, and " + peer + " answered");
+        throw new IllegalStateException("sent no peer lease request, but " + peer + " responded");
     }
 
     @Override

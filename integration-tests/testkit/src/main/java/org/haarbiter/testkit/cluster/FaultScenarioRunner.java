@@ -109,11 +109,11 @@ public final class FaultScenarioRunner {
         public String summary() {
             return String.format(
                     Locale.ROOT,
-                    "%-7s %-26s %-6s outage %5.0f ms (longest %5.0f), whole after %5.0f ms, acknowledged %5d, lost %d (%.0f ms), two writers %.0f ms,"
-                            + " reads back %d of %d (%.0f ms); %s: %s",
+                    "%-7s %-26s %-6s outage %5.0f ms (longest %5.0f), recovery %5.0f ms, acknowledged %5d, lost %d (%.0f ms), two writers %.0f ms,"
+                            + " stale reads %d of %d (%.0f ms); %s: %s",
                     engine.label(),
                     scenario.name(),
-                    violations.isEmpty() ? "ok" : "BROKEN",
+                    violations.isEmpty() ? "ok" : "FAILED",
                     outageMillis,
                     maxClientOutageMillis,
                     recoveryMillis,
@@ -135,7 +135,7 @@ public final class FaultScenarioRunner {
     private final List<String> violations = new ArrayList<>();
     private final List<String> notes = new ArrayList<>();
     private final SiteClients clients;
-    private String roles = "nothing was struck";
+    private String roles = "no fault was injected";
     private long faultNanos;
     private double recoveryMillis = -1;
     private FaultScenario.Expected expected = FaultScenario.Expected.EITHER;
@@ -168,7 +168,7 @@ public final class FaultScenarioRunner {
         try {
             fixture.teardown().undo();
         } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
-            return result.withViolation("the preparation can't be taken back: " + e.getMessage());
+            return result.withViolation("the scenario's setup can't be undone: " + e.getMessage());
         }
         return result;
     }
@@ -180,7 +180,7 @@ public final class FaultScenarioRunner {
             before = cluster.api().group(TestCluster.GROUP);
             expected = scenario.expectation().of(context);
             roles = context.primary().name() + " under " + context.leader();
-            notes.add("struck at " + Instant.now() + ", " + roles);
+            notes.add("fault injected at " + Instant.now() + ", " + roles);
             faultNanos = System.nanoTime();
             FaultScenario.Undo undo = injection.inject(context);
             try {
@@ -191,7 +191,7 @@ public final class FaultScenarioRunner {
             } finally {
                 undo.undo();
             }
-            notes.add("over at " + Instant.now());
+            notes.add("fault ended at " + Instant.now());
             long healedNanos = System.nanoTime();
             boolean clientsRunning = recover(healedNanos);
             recoveryMillis = (System.nanoTime() - healedNanos) / 1e6;
@@ -222,7 +222,7 @@ public final class FaultScenarioRunner {
             }
             for (DatabaseServer server : cluster.servers().group().servers()) {
                 if (!server.isAlive()) {
-                    notes.add(server.name() + " had been killed and is started again");
+                    notes.add(server.name() + " had been killed and was restarted");
                     server.restart();
                 }
             }
@@ -238,15 +238,15 @@ public final class FaultScenarioRunner {
                 }
             }
             if (System.nanoTime() - healedNanos > TIMEOUT.toNanos()) {
-                throw new IllegalStateException("the group isn't whole " + TIMEOUT.toSeconds() + " s after the fault: "
-                        + (group == null ? "no leader knows it" : group));
+                throw new IllegalStateException("the group has not recovered " + TIMEOUT.toSeconds() + " s after the fault: "
+                        + (group == null ? "no leader reports the group" : group));
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
     }
 
     private void rebuild(String member) throws IOException {
-        notes.add(member + " held writes that nobody acknowledged and was rebuilt");
+        notes.add(member + " had errant transactions and was rebuilt");
         cluster.rebuild(member);
     }
 
@@ -295,12 +295,12 @@ public final class FaultScenarioRunner {
     private void checkProcessesAlive() {
         for (String master : cluster.masters().names()) {
             if (!cluster.master(master).isAlive()) {
-                violations.add("master " + master + " ended by itself");
+                violations.add("master " + master + " exited unexpectedly");
             }
         }
         for (DatabaseServer server : cluster.servers().group().servers()) {
             if (!cluster.agent(server.name()).isAlive()) {
-                violations.add("the agent of " + server.name() + " ended by itself");
+                violations.add("the agent of " + server.name() + " exited unexpectedly");
             }
         }
     }
@@ -318,18 +318,18 @@ public final class FaultScenarioRunner {
         switch (expected) {
             case SWITCH -> {
                 if (switches == 0) {
-                    violations.add("no switch was made (expected one)");
+                    violations.add("no switch happened (expected one)");
                 }
             }
             case NO_SWITCH -> {
                 if (switches > 0) {
-                    violations.add("a switch was made (expected none)");
+                    violations.add("a switch happened (expected none)");
                 }
             }
             case NO_SWITCH_DURING_FAULT -> {
                 GroupView view = duringFault;
                 if (view == null || view.epoch() != epoch) {
-                    violations.add("a switch was made before the fault was over (expected none)");
+                    violations.add("a switch happened before the fault was over (expected none)");
                 }
             }
             case EITHER -> {}
@@ -396,7 +396,7 @@ public final class FaultScenarioRunner {
                 awaitSameData(finalPrimary, server);
             }
         } catch (IOException | IllegalStateException | ConditionTimeoutException e) {
-            violations.add("what the members hold in the end can't be seen: " + e.getMessage());
+            violations.add("can't read the members' final data: " + e.getMessage());
         }
         return ids;
     }
@@ -414,7 +414,7 @@ public final class FaultScenarioRunner {
                 return;
             }
             if (System.nanoTime() - deadline > 0) {
-                violations.add(server.name() + " holds " + actualSummary + ", the primary " + primary.name() + " "
+                violations.add(server.name() + " has " + actualSummary + ", the primary " + primary.name() + " "
                         + expectedSummary);
                 return;
             }
@@ -438,7 +438,7 @@ public final class FaultScenarioRunner {
         text.append(result.scenario().description())
                 .append('\n')
                 .append(result.summary())
-                .append("\n\nbroken:\n");
+                .append("\n\nfailures:\n");
         result.violations().forEach(b -> text.append(b).append('\n'));
         text.append("\nnotes:\n");
         result.notes().forEach(n -> text.append(n).append('\n'));

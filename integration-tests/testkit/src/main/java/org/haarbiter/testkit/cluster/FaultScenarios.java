@@ -61,11 +61,11 @@ public final class FaultScenarios {
                             "the primary's server is killed, and a replica's within 100 ms")
                     .hidingReplica(),
             FaultScenario.of(
-                            "kill-primary-while-copying",
+                            "kill-primary-during-resync",
                             2,
                             FaultScenarios::prepareKillDuringResync,
                             s -> SWITCH,
-                            "the primary's server is killed while a replica that had lost everything takes a copy from it")
+                            "the primary's server is killed during the full resync of an empty replica")
                     .onlyFor(REDIS),
             FaultScenario.of(
                             "restart-primary-empty",
@@ -82,42 +82,42 @@ public final class FaultScenarios {
                             0,
                             FaultScenarios::prepareOldSnapshot,
                             s -> SWITCH,
-                            "the primary's server is killed and started again at once with an older snapshot")
+                            "the primary's server is killed and restarted immediately with an older snapshot")
                     .onlyFor(REDIS),
             FaultScenario.of(
-                    "stop-primary", 5, FaultScenarios::freezePrimary, s -> SWITCH, "the primary's server is stopped"),
+                    "freeze-primary", 5, FaultScenarios::freezePrimary, s -> SWITCH, "the primary's server is frozen (SIGSTOP)"),
             FaultScenario.of(
-                    "cut-primary",
+                    "partition-primary",
                     5,
                     s -> partition(s, s.primaryWithClients(), s.hostsExcept(s.primaryWithClients())),
                     s -> SWITCH,
-                    "the primary's host, with a client, is cut off from everybody else"),
+                    "the primary's host, with a client, is partitioned from all other hosts"),
             FaultScenario.of(
                     "primary-without-masters",
                     5,
                     s -> partition(s, List.of(s.host(s.primary())), s.masterHosts()),
                     s -> NO_SWITCH,
-                    "the primary's host is cut off from the masters only"),
+                    "the primary's host is partitioned from the masters only"),
             FaultScenario.of(
-                    "primary-mute",
+                    "drop-primary-outbound",
                     5,
                     s -> {
                         s.network().partitionOneWay(s.primaryWithClients(), s.hostsExcept(s.primaryWithClients()));
                         return s.network()::healAll;
                     },
                     s -> SWITCH,
-                    "what the primary's host sends is lost, but for a client beside it"),
+                    "packets from the primary's host are dropped, except to a client on its side"),
             FaultScenario.of(
-                    "primary-deaf",
+                    "drop-primary-inbound",
                     5,
                     s -> {
                         s.network().partitionOneWay(s.hostsExcept(s.primaryWithClients()), s.primaryWithClients());
                         return s.network()::healAll;
                     },
                     s -> SWITCH,
-                    "what is sent to the primary's host is lost, but from a client beside it"),
+                    "packets to the primary's host are dropped, except from a client on its side"),
             FaultScenario.of(
-                            "cut-site",
+                            "partition-site",
                             6,
                             s -> {
                                 List<VirtualNetwork.Node> side = s.primarySiteWithLeader();
@@ -126,38 +126,38 @@ public final class FaultScenarios {
                             // Without a proof it waits; a primary that had to be killed is opened again under a new
                             // epoch.
                             s -> s.canPromote(replicasInOtherSites(s)) ? SWITCH : EITHER,
-                            "the servers and clients of the primary's site, with the leader, are cut off from the others")
+                            "the servers and clients of the primary's site, with the leader, are partitioned from the others")
                     .hidingReplica(),
             FaultScenario.of(
-                    "stop-agent",
+                    "freeze-agent",
                     5,
                     s -> freeze(s.cluster().agent(s.primary().name())),
                     s -> NO_SWITCH_DURING_FAULT,
-                    "the primary's agent is stopped, its server runs on"),
+                    "the primary's agent is frozen (SIGSTOP) while its server keeps running"),
             FaultScenario.of(
                     "kill-agent",
                     3,
                     s -> kill(List.of(s.cluster().agent(s.primary().name()))),
                     s -> NO_SWITCH_DURING_FAULT,
-                    "the primary's agent is killed, its server runs on"),
+                    "the primary's agent is killed while its server keeps running"),
             FaultScenario.of(
                     "restart-primary",
                     0,
                     FaultScenarios::restartPrimary,
                     s -> SWITCH,
-                    "the primary's server is killed and started again at once"),
+                    "the primary's server is killed and restarted immediately"),
             FaultScenario.of(
                     "flapping-primary",
                     0,
                     FaultScenarios::flapPrimary,
                     s -> SWITCH,
-                    "whoever is primary is killed and started again, three times in a row"),
+                    "the current primary is killed and restarted, three times in a row"),
             FaultScenario.of(
                     "flapping-replica",
                     0,
                     FaultScenarios::flapReplica,
                     s -> NO_SWITCH,
-                    "a replica's server is killed and started again, three times in a row"),
+                    "a replica's server is killed and restarted, three times in a row"),
             FaultScenario.of(
                     "kill-replica",
                     4,
@@ -169,17 +169,17 @@ public final class FaultScenarios {
                     s -> NO_SWITCH,
                     "a replica's server is killed"),
             FaultScenario.of(
-                    "cut-replica",
+                    "partition-replica",
                     4,
                     s -> cut(s, s.host(s.randomReplica())),
                     s -> NO_SWITCH,
-                    "a replica's host is cut off from everybody"),
+                    "a replica's host is partitioned from all other hosts"),
             FaultScenario.of(
-                    "cut-leader",
+                    "partition-leader",
                     4,
                     s -> cut(s, s.leaderHost()),
                     s -> NO_SWITCH,
-                    "the leader's host is cut off from everybody"),
+                    "the leader's host is partitioned from all other hosts"),
             FaultScenario.of(
                     "kill-leader-and-primary",
                     2,
@@ -191,10 +191,10 @@ public final class FaultScenarios {
                     0,
                     s -> kill(s.masters()),
                     s -> NO_SWITCH,
-                    "all masters are killed and started again at once"),
+                    "all masters are killed and restarted immediately"),
             FaultScenario.of("kill-masters", 6, s -> kill(s.masters()), s -> NO_SWITCH, "all masters are killed"),
             FaultScenario.of(
-                    "lossy-primary",
+                    "packet-loss",
                     5,
                     s -> {
                         s.network().dropPackets(s.host(s.primary()), LOSS_PERCENT);
@@ -210,13 +210,13 @@ public final class FaultScenarios {
                         return () -> s.network().heal(s.host(s.primary()));
                     },
                     s -> EITHER,
-                    "everything from and to the primary's host takes 80 to 120 ms longer, each way"),
+                    "packets from and to the primary's host are delayed by 80 to 120 ms in each direction"),
             FaultScenario.of(
-                    "crowded-primary",
+                    "connection-limit",
                     4,
                     FaultScenarios::exhaustConnections,
                     s -> NO_SWITCH,
-                    "a client takes every connection that the primary's server has"),
+                    "a client exhausts the primary's connection limit"),
             agentClockJump(
                     "agent-clock-forward",
                     HOUR_SECONDS,
@@ -228,7 +228,7 @@ public final class FaultScenarios {
             leaderClockJump("leader-clock-forward", HOUR_SECONDS, "the leader's clock jumps an hour forward, and back"),
             leaderClockJump("leader-clock-back", -HOUR_SECONDS, "the leader's clock jumps an hour back, and forward"),
             primaryDiskFault(
-                    "hanging-disk",
+                    "hung-disk",
                     d -> {
                         d.hang(DISK_SECONDS);
                         return () -> {};
@@ -242,7 +242,7 @@ public final class FaultScenarios {
                         return () -> {};
                     },
                     s -> EITHER,
-                    "the disk of the primary's server stands still for three quarters of the time"),
+                    "the disk of the primary's server stalls for three quarters of the time"),
             primaryDiskFault(
                             "full-disk",
                             FaultScenarios::fill,
@@ -250,14 +250,14 @@ public final class FaultScenarios {
                             "the disk of the primary's server is full")
                     .optIn(),
             FaultScenario.of(
-                            "part-sites",
+                            "partial-partition",
                             43,
                             s -> partition(
                                     s,
                                     s.cluster().topology().siteHosts("north"),
                                     s.cluster().topology().siteHosts("south")),
                             s -> EITHER,
-                            "north and south don't hear each other for 43 s; west hears both")
+                            "north and south are partitioned from each other for 43 s; west reaches both")
                     .hidingReplica()
                     .optIn());
 
@@ -268,7 +268,7 @@ public final class FaultScenarios {
         return ALL.stream()
                 .filter(s -> s.name().equals(name))
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("no story '" + name + "' (must be one of "
+                .orElseThrow(() -> new IllegalArgumentException("no scenario '" + name + "' (must be one of "
                         + ALL.stream().map(FaultScenario::name).toList() + ")"));
     }
 
@@ -389,12 +389,12 @@ public final class FaultScenarios {
     private static void makePrimary(TestCluster cluster, String server) throws IOException {
         awaitRecovered(cluster);
         if (!cluster.awaitPrimary(TIMEOUT).name().equals(server)) {
-            cluster.switchOver(server, "a fault is to meet it");
+            cluster.switchOver(server, "prepare a fault scenario");
         }
         cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "is whole with " + server + " as primary",
+                        "has recovered with " + server + " as primary",
                         TIMEOUT,
                         g -> g.primary().equals(server)
                                 && ArbiterApi.isRecovered(g, cluster.spec().members()));
@@ -457,7 +457,7 @@ public final class FaultScenarios {
             while (!root.info("persistence").contains("rdb_bgsave_in_progress:1")) {
                 if (System.nanoTime() - deadline > 0) {
                     throw new IllegalStateException(
-                            "nobody takes a copy from " + primary.name() + " within " + TIMEOUT.toSeconds() + " s");
+                            "no replica started a full resync from " + primary.name() + " within " + TIMEOUT.toSeconds() + " s");
                 }
                 LockSupport.parkNanos(POLL_NANOS);
             }

@@ -52,7 +52,7 @@ public final class LargeFleet implements AutoCloseable {
                 names = "--heartbeat-interval-millis",
                 paramLabel = "N",
                 description =
-                        "instead of the profile's, where this machine can't send so many heartbeats; silence and lease grow to fit")
+                        "overrides the profile's interval if this machine can't sustain it; the heartbeat timeout and the lease scale with it")
         int heartbeatIntervalMillis;
 
         private String settings() {
@@ -115,7 +115,7 @@ public final class LargeFleet implements AutoCloseable {
 
     public void awaitHealthy() throws IOException, InterruptedException {
         await(
-                "all groups are well",
+                "all groups are healthy",
                 () -> countGroups(group ->
                                 group.state().equals("ok") && group.dns().equals("served"))
                         == groups);
@@ -132,8 +132,8 @@ public final class LargeFleet implements AutoCloseable {
         while (!condition.getAsBoolean()) {
             for (ChildProcess process : processes.values()) {
                 if (!process.isAlive() || System.nanoTime() - deadline > 0) {
-                    throw new IOException("waited until " + description + ", but a master has ended, or "
-                            + TIMEOUT.toSeconds() + " s are over; one said: " + process.logTail());
+                    throw new IOException("waited until " + description + ", but a master has exited, or "
+                            + TIMEOUT.toSeconds() + " s have passed; last response: " + process.logTail());
                 }
             }
             TimeUnit.MILLISECONDS.sleep(Math.min(2_000, 100 + groups));
@@ -175,7 +175,7 @@ public final class LargeFleet implements AutoCloseable {
         await("a master leads", () -> leader() != 0);
         CommandResult result = api.command(command);
         if (!result.accepted()) {
-            throw new IOException("the masters refuse " + command + ": " + result.message());
+            throw new IOException("the masters reject " + command + ": " + result.message());
         }
     }
 
@@ -191,7 +191,7 @@ public final class LargeFleet implements AutoCloseable {
 
     public void transferLeadership(int number) throws IOException, InterruptedException {
         if (leader() != number) {
-            command(new AdminCommand.TransferLeader(raftAddress(number), "bench", "the bench wants it so"));
+            command(new AdminCommand.TransferLeader(raftAddress(number), "bench", "benchmark setup"));
         }
         await("m" + number + " leads", () -> leader() == number);
     }
@@ -260,7 +260,7 @@ public final class LargeFleet implements AutoCloseable {
         while (outages.size() < promotions.size()) {
             if (System.nanoTime() - deadline > 0) {
                 throw new IOException((promotions.size() - outages.size()) + " of " + promotions.size()
-                        + " groups took no write within " + TIMEOUT.toSeconds() + " s");
+                        + " groups accepted no write within " + TIMEOUT.toSeconds() + " s");
             }
             TimeUnit.MILLISECONDS.sleep(promotions.size() == 1 ? 1 : POLL_MILLIS);
             for (var entry : promotions.entrySet()) {

@@ -61,7 +61,7 @@ public final class MemberFleet implements AutoCloseable {
 
     private static final int SHARDS = 16;
     private static final String SERVICE_ADDRESS = "127.0.0.1:18080";
-    private static final String PASSWORD = "lab-member";
+    private static final String PASSWORD = "secret-member";
     private static final String INDEX = "members-1";
     private static final String ALIAS = "members";
     private static final int CLUSTERS = 2;
@@ -145,7 +145,7 @@ public final class MemberFleet implements AutoCloseable {
                 .filter(server -> cluster.servers().siteOf(server).equals(site))
                 .findFirst()
                 .orElseThrow();
-        cluster.switchOver(target.name(), "this site is to be lost");
+        cluster.switchOver(target.name(), "prepare a site loss");
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!cluster.api().awaitSteady(TestCluster.GROUP, TIMEOUT).equals(target.name())) {
             if (System.nanoTime() - deadline > 0) {
@@ -382,7 +382,7 @@ public final class MemberFleet implements AutoCloseable {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (!Files.exists(log) || !Files.readString(log).contains(line)) {
             if (System.nanoTime() - deadline > 0) {
-                throw new IOException("'" + line + "' doesn't come in " + log);
+                throw new IOException("'" + line + "' did not happen within " + log);
             }
             LockSupport.parkNanos(50_000_000);
         }
@@ -432,7 +432,7 @@ public final class MemberFleet implements AutoCloseable {
 
     /** The stream's brokers. */
     public RocketMq brokers() {
-        return Objects.requireNonNull(brokers, "a fleet without copies has no stream");
+        return Objects.requireNonNull(brokers, "a fleet without derived stores has no stream");
     }
 
     /** Runs a command of the program to its end. */
@@ -459,7 +459,7 @@ public final class MemberFleet implements AutoCloseable {
                 return;
             }
             if (finished) {
-                throw new IOException("the load has ended before its ledger had " + lines + " lines: " + ledger);
+                throw new IOException("the load generator exited before its ledger had " + lines + " lines: " + ledger);
             }
             LockSupport.parkNanos(100_000_000);
         }

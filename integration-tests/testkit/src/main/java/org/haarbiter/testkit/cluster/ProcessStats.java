@@ -40,6 +40,6 @@ public final class ProcessStats {
                 return Long.parseLong(line.replaceAll("[^0-9]", ""));
             }
         }
-        throw new IOException("/proc/" + pid + "/status has no " + key + " process " + pid + " has ended");
+        throw new IOException("/proc/" + pid + "/status has no " + key + " process " + pid + " has exited");
     }
 }

@@ -41,7 +41,7 @@ public final class SearchClients implements AutoCloseable {
                 .handle((response, failure) -> {
                     int status = response == null ? 0 : response.statusCode();
                     String outcome =
-                            status == OK ? "answered" : status == TOO_MANY_REQUESTS ? "refused by its limit" : "failed";
+                            status == OK ? "answered" : status == TOO_MANY_REQUESTS ? "rate-limited" : "failed";
                     return outcomes.merge(outcome, 1, Integer::sum);
                 });
     }

@@ -84,7 +84,7 @@ public final class SecretLeakScanner {
 
     private static void failOnLeaks(List<String> leaks) {
         if (!leaks.isEmpty()) {
-            throw new IllegalStateException("a password was said aloud: " + String.join("; ", leaks));
+            throw new IllegalStateException("a password was leaked: " + String.join("; ", leaks));
         }
     }
 

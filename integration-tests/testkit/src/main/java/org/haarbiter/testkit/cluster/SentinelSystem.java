@@ -104,7 +104,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
             }
             if (System.nanoTime() - deadline > 0) {
                 throw new IOException(
-                        "the Sentinels don't agree on an open primary after " + timeout.toSeconds() + " s");
+                        "the Sentinels don't agree on a writable primary after " + timeout.toSeconds() + " s");
             }
             LockSupport.parkNanos(POLL_NANOS);
         }

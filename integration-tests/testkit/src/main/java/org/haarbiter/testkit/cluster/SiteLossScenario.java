@@ -53,14 +53,14 @@ public final class SiteLossScenario {
         Timing timing = Timing.Profile.valueOf(profile.toUpperCase(Locale.ROOT)).timing();
         try (TestCluster cluster = TestCluster.open(spec);
                 InMemoryGroups shards = new InMemoryGroups(cluster, groups, timing)) {
-            awaitAll(cluster, "every group is well and its names are served", groups + 1, SiteLossScenario::isHealthy);
+            awaitAll(cluster, "every group is healthy and its names are served", groups + 1, SiteLossScenario::isHealthy);
             cluster.masters().transferLeadership("m1", TIMEOUT);
             for (InMemoryGroups.Shard shard : shards.all()) {
                 failBack(cluster, shard.name());
             }
             awaitAll(
                     cluster,
-                    "every group is well, with the primary of each shard in the north",
+                    "every group is healthy, with the primary of each shard in the north",
                     groups + 1,
                     group -> isHealthy(group) && (group.name().equals(TestCluster.GROUP) || hasPrimaryInNorth(group)));
             return injectFault(cluster, shards);
@@ -82,7 +82,7 @@ public final class SiteLossScenario {
     private static void failBack(TestCluster cluster, String group) throws IOException {
         GroupView view = cluster.api().group(group);
         if (view != null && !view.primary().equals(group + "-1")) {
-            cluster.switchOver(group, group + "-1", "it begins in the north");
+            cluster.switchOver(group, group + "-1", "start in the north");
         }
     }
 
@@ -136,7 +136,7 @@ public final class SiteLossScenario {
                 LockSupport.parkNanos(pollNanos(shards));
             }
             throw new IllegalStateException(
-                    shard.name() + " took no write within " + TIMEOUT.toSeconds() + " s of the loss");
+                    shard.name() + " accepted no write within " + TIMEOUT.toSeconds() + " s of the loss");
         }));
         Thread thread = new Thread(task, "clients");
         thread.setDaemon(true);
@@ -164,8 +164,8 @@ public final class SiteLossScenario {
 
     private static String describePending(@Nullable StatusView status, Predicate<GroupSummary> condition) {
         return status == null
-                ? "no leader answers"
-                : status.groups().size() + " groups, of which not: "
+                ? "no leader responds"
+                : status.groups().size() + " groups; still waiting for: "
                         + status.groups().stream().filter(condition.negate()).toList();
     }
 

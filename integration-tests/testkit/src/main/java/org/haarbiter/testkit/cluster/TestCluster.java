@@ -211,7 +211,7 @@ public final class TestCluster implements AutoCloseable {
     void rebuild(String member) throws IOException {
         try {
             CommandOutput hactl =
-                    HactlRunner.capture(this, "rebuild", GROUP, member, "--yes", "--reason", "its history has diverged");
+                    HactlRunner.capture(this, "rebuild", GROUP, member, "--yes", "--reason", "errant transactions");
             if (hactl.exitCode() != 0) {
                 throw new IOException("hactl rebuild of " + member + " failed: " + hactl.combined());
             }

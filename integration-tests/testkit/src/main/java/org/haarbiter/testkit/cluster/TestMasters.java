@@ -53,7 +53,7 @@ public final class TestMasters {
         }
         for (int i = 1; i <= spec.masters(); i++) {
             String config = """
-                    cluster-id: arena
+                    cluster-id: staging
                     name: m%d
                     %sdata-directory: raft
                     audit-file: audit.jsonl

@@ -19,6 +19,6 @@ class FaultScenariosTest {
         assertThatThrownBy(() -> FaultScenarios.named("earthquake"))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageStartingWith(
-                        "no story 'earthquake' (must be one of [kill-primary, kill-primary-and-replica, ");
+                        "no scenario 'earthquake' (must be one of [kill-primary, kill-primary-and-replica, ");
     }
 }

@@ -37,7 +37,7 @@ class PasswordRedactorTest {
         Path socket = directory.resolve("s");
         listener = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         listener.bind(UnixDomainSocketAddress.of(socket));
-        session = MysqlConnection.connect(socket, "ha_agent", "lab-agent-7Qz");
+        session = MysqlConnection.connect(socket, "ha_agent", "secret-agent-7Qz");
         server = listener.accept();
         ByteArrayOutputStream greeting = new ByteArrayOutputStream();
         greeting.write(10);
@@ -83,7 +83,7 @@ class PasswordRedactorTest {
     private MysqlException awaitRedactedError(long deadline) {
         MysqlException error = catchThrowableOfType(MysqlException.class, () -> session.await(deadline));
         assertThat(error).isNotNull();
-        assertThat(error.toString()).doesNotContain("Rotated", "SOURCE_PASSWORD", "xxxx", "lab-agent-7Qz");
+        assertThat(error.toString()).doesNotContain("Rotated", "SOURCE_PASSWORD", "xxxx", "secret-agent-7Qz");
         return error;
     }
 
