@@ -651,7 +651,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 dnsName.isEmpty() ? "" : Objects.requireNonNullElse(node.dns().nameProblem(dnsName), ""));
     }
 
-    private CommandResult toResult(AdminCommand command, MasterLoop.CommandResult validated) {
+    private CommandResult toResult(AdminCommand command, MasterLoop.CommandReceipt validated) {
         boolean accepted = validated.outcome().entry() != null;
         Group group = accepted ? node.loop().group(CommandTable.databaseGroup(command)) : null;
         return new CommandResult(

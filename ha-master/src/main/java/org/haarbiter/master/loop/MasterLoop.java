@@ -115,10 +115,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     public record Intervals(int tickMillis, int confirmGapMillis, int steadyGapMillis) {}
 
     /** A command's outcome, with the index of its entry in the log; 0 where there is none. */
-    public record CommandResult(CommandOutcome outcome, long index) {}
+    public record CommandReceipt(CommandOutcome outcome, long index) {}
 
     /** A command that arrived while a decision on its group was being committed. */
-    private record DeferredCommand(AdminCommand command, CompletableFuture<CommandResult> future) {}
+    private record DeferredCommand(AdminCommand command, CompletableFuture<CommandReceipt> future) {}
 
     private final Arbiter arbiter;
     private final HeartbeatResponder<ReplyPath> responder;
@@ -274,7 +274,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      *
      * @return the outcome once it is committed, or the rejection; fails with {@link NotLeaderException} on a follower
      */
-    public CompletableFuture<CommandResult> submitCommand(AdminCommand command) {
+    public CompletableFuture<CommandReceipt> submitCommand(AdminCommand command) {
         return runAsLeader((currentLog, future) -> {
             if (arbiter.hasPendingDecision(CommandTable.databaseGroup(command))
                     && deferred.size() < MAX_DEFERRED_COMMANDS) {
@@ -286,13 +286,13 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     private void executeCommand(
-            AdminCommand command, ReplicatedLog currentLog, CompletableFuture<CommandResult> future) {
+            AdminCommand command, ReplicatedLog currentLog, CompletableFuture<CommandReceipt> future) {
         CommandOutcome outcome = arbiter.submitCommand(command, ticker.nanos(), wallClock.getAsLong());
         LogEntry entry = outcome.entry();
         if (entry == null) {
-            future.complete(new CommandResult(outcome, 0));
+            future.complete(new CommandReceipt(outcome, 0));
         } else {
-            proposeAndComplete(future, currentLog, entry, index -> new CommandResult(outcome, index));
+            proposeAndComplete(future, currentLog, entry, index -> new CommandReceipt(outcome, index));
         }
     }
 
