@@ -64,6 +64,7 @@ class HactlAccessTest {
     private static TlsSettings noRole = master;
     private static TlsSettings admin = master;
     private static TlsSettings agent = master;
+    private static TlsSettings remoteMaster = master;
     private static TlsSettings untrusted = master;
 
     @TempDir
@@ -76,6 +77,7 @@ class HactlAccessTest {
     static void issueCertificates() throws Exception {
         TestCa ca = new TestCa(keys, "ours");
         master = ca.issue("m1", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/master/m1");
+        remoteMaster = ca.issue("boss-m1", "EC", "dns:boss,uri:ha-arbiter://us/master/m1");
         viewer = ca.issue("wendy", "EC", "email:wendy@example.org");
         noRole = ca.issue("nora", "EC", "email:nora@example.org");
         admin = ca.issue("boss", "EC", "email:boss@example.org");
@@ -98,7 +100,11 @@ class HactlAccessTest {
                                 "boss",
                                 AccessRole.ADMIN,
                                 "m1",
-                                AccessRole.ADMIN)),
+                                AccessRole.ADMIN,
+                                "ha-arbiter://eu/master/m1",
+                                AccessRole.ADMIN,
+                                "ha-arbiter://us/master/m1",
+                                AccessRole.VIEWER)),
                         new TokenFile(tokens, Ticker.SYSTEM),
                         false,
                         Set.of()));
@@ -251,6 +257,12 @@ class HactlAccessTest {
         assertThat(stolen.code()).isEqualTo(7);
         assertThat(stolen.err()).contains("the certificate belongs to an agent");
         assertThat(runAs(master, "status").err()).contains("the certificate belongs to a master");
+    }
+
+    @Test
+    void listedMasterOfAnotherClusterIsOnlyViewer() {
+        assertThat(runAs(remoteMaster, "status").code()).isZero();
+        assertThat(runAs(remoteMaster, "pause", "orders", REASON).err()).contains("is a viewer");
     }
 
     @Test

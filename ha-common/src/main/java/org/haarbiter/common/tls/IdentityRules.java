@@ -114,6 +114,16 @@ public record IdentityRules(
                         + ": an agent may act only for its own member)";
     }
 
+    /** The name that identifies the certificate's owner as a master of any cluster; null if it is not a master. */
+    public @Nullable String masterName(CertificateNames names) {
+        return isAnyAgent(names)
+                ? null
+                : names.names().stream()
+                        .filter(pattern(master, Map.of()).asMatchPredicate())
+                        .findFirst()
+                        .orElse(null);
+    }
+
     /**
      * Describes the certificate's owner as an agent or a master, of any cluster; null if it is a user or another
      * program.

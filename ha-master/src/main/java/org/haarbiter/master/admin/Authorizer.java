@@ -31,7 +31,7 @@ public final class Authorizer {
 
     private final boolean allowAll;
 
-    /** The rules that recognize agents and masters, which may not use this port; null without TLS. */
+    /** The rules that recognize agents and masters, which are not users; null without TLS. */
     private final @Nullable IdentityRules rules;
 
     private final SortedMap<String, AccessRole> certificateRoles;
@@ -83,7 +83,8 @@ public final class Authorizer {
     /**
      * Creates an authorizer with the configured roles.
      *
-     * @param rules identifies agent and master certificates, which never get a role; null without TLS
+     * @param rules identifies agent and master certificates, which get no role, except that a master listed by its
+     *     master name can be a viewer; null without TLS
      * @param certificateRoles the roles, by a name in the certificate, or by {@code OU=} and a unit of its subject
      * @param tokens the token file; null if there is none
      * @param anonymousMetrics whether metrics are served without authentication
@@ -152,6 +153,11 @@ public final class Authorizer {
                     Kind.UNAUTHENTICATED,
                     "authentication required: neither a certificate nor a token was sent (hactl: --cert and --key, or"
                             + " --token-file; a certificate from another CA is not sent)");
+        }
+        String masterName = rules == null ? null : rules.masterName(names);
+        if (masterName != null && certificateRoles.get(masterName) == AccessRole.VIEWER) {
+            // Another cluster's console shows this cluster's status.
+            return new Caller(masterName, AccessRole.VIEWER);
         }
         String nodeIdentity = rules == null ? null : rules.processKind(names);
         if (nodeIdentity != null) {

@@ -76,7 +76,6 @@ class AdminApiTest {
 
     private Path directory;
     private MemoryArbiter arbiter;
-    private MemoryArbiter plainArbiter;
     private HttpClient client;
     private JsonNode description;
 
@@ -122,16 +121,16 @@ class AdminApiTest {
                         .formatted(sha256(VIEWER), sha256(OPERATOR), sha256(ADMIN)));
         Files.setPosixFilePermissions(tokens, PosixFilePermissions.fromString("rw-------"));
 
-        // A master's certificate has no role, so only a master without TLS can query itself as another cluster.
-        plainArbiter = new MemoryArbiter(directory.resolve("plain"), MemoryArbiter.RELAXED_TIMING, 1);
-        List<HostPort> self = List.of(plainArbiter.addresses("m1").admin());
-        plainArbiter.console = new ConsoleSettings(true, "", new TreeMap<>(), new TreeMap<>(Map.of("west", self)));
-        plainArbiter.startMasters();
-        plainArbiter.awaitLeader();
-
         arbiter = new MemoryArbiter(directory, MemoryArbiter.RELAXED_TIMING, 3);
         arbiter.ca = ca;
-        arbiter.access = new MasterSettings.AccessSettings(new TreeMap<>(Map.of("alice", AccessRole.ADMIN)), tokens, false);
+        // The cluster lists itself as the remote cluster west.
+        List<HostPort> self = List.of(arbiter.addresses("m1").admin());
+        arbiter.console = new ConsoleSettings(true, "", new TreeMap<>(), new TreeMap<>(Map.of("west", self)));
+        TreeMap<String, AccessRole> roles = new TreeMap<>(Map.of("alice", AccessRole.ADMIN));
+        for (String master : List.of("m1", "m2", "m3")) {
+            roles.put("ha-arbiter://memory/master/" + master, AccessRole.VIEWER);
+        }
+        arbiter.access = new MasterSettings.AccessSettings(roles, tokens, false);
         arbiter.startMasters();
         arbiter.startAgents("orders-a", "orders-b", "orders-c");
         arbiter.awaitPrimary();
@@ -145,7 +144,6 @@ class AdminApiTest {
     @AfterAll
     void stop() {
         arbiter.close();
-        plainArbiter.close();
         assertThat(arbiter.errors).isEmpty();
     }
 
@@ -223,9 +221,7 @@ class AdminApiTest {
         }
 
         for (Operation operation : operations()) {
-            Response response = operation.template().equals("/v1/clusters/{name}")
-                    ? sendTo("http://" + plainArbiter.addresses("m1").admin(), "GET", operation.path(), ANONYMOUS, "")
-                    : send(operation.method(), operation.path(), ADMIN, operation.body());
+            Response response = send(operation.method(), operation.path(), ADMIN, operation.body());
             assertDescribed(operation, response, 200);
             for (JsonNode parameter : operation.node().path("parameters")) {
                 if (parameter.path("in").asText().equals("query")) {
