@@ -24,4 +24,17 @@ public final class ExitCode {
     public static final int CRITICAL = 9;
 
     private ExitCode() {}
+
+    /** The field {@code error} that JSON and YAML output has for an error with this exit code. */
+    public static String errorName(int exitCode) {
+        return switch (exitCode) {
+            case USAGE -> "bad-request";
+            case UNREACHABLE -> "unreachable";
+            case NO_LEADER -> "no-leader";
+            case NOT_FOUND -> "not-found";
+            case INCOMPLETE -> "timeout";
+            case NOT_ALLOWED -> "forbidden";
+            default -> "rejected";
+        };
+    }
 }

@@ -52,7 +52,8 @@ public record ClientConfig(
 
     /**
      * Resolves the configured clusters, by name. There is a single unnamed cluster, unless the file has
-     * {@code clusters} and neither the command line nor the environment specifies masters.
+     * {@code clusters} and neither the command line nor the environment specifies masters. The result is empty if no
+     * masters are configured.
      */
     public static SortedMap<String, ClientConfig> resolve(Options options, CliEnvironment context) throws CliException {
         SortedMap<String, ClientConfig> fileConfigs = readFile(context);
@@ -64,13 +65,6 @@ public record ClientConfig(
                     : parse("HA_MASTERS", Objects.requireNonNull(envValue));
             return new TreeMap<>(Map.of(UNNAMED, defaults.withOverrides(masters, options, context.environment())));
         }
-        if (defaults.masters().isEmpty() && fileConfigs.size() == 1) {
-            throw new CliException(
-                    ExitCode.USAGE,
-                    "no masters are configured: give --masters HOST:PORT,... (their admin addresses), set"
-                            + " HA_MASTERS, or write 'masters: [\"HOST:PORT\"]' to "
-                            + context.settingsFiles().get(0));
-        }
         TreeMap<String, ClientConfig> configs = new TreeMap<>();
         for (Map.Entry<String, ClientConfig> entry : fileConfigs.entrySet()) {
             ClientConfig config = entry.getValue();
@@ -79,6 +73,11 @@ public record ClientConfig(
             }
         }
         return configs;
+    }
+
+    /** The same credentials for a single master. */
+    ClientConfig onlyFor(HostPort master) {
+        return new ClientConfig(List.of(master), ca, certificate, key, tokenFile);
     }
 
     private ClientConfig withOverrides(List<HostPort> addresses, Options options, Map<String, String> environment)

@@ -3,6 +3,7 @@ package org.haarbiter.cli.client;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -25,7 +26,15 @@ public final class Clusters {
      * @param body the leader's response, or one master's local view if there is no leader; null if neither is available
      * @param failure why the leader did not respond; null if it did
      */
-    public record QueryResult(@Nullable String body, @Nullable CliException failure) {}
+    public record QueryResult(@Nullable String body, @Nullable CliException failure) {
+        /** The body; throws the failure if there is none. */
+        public String requireBody() throws CliException {
+            if (body == null) {
+                throw Objects.requireNonNull(failure);
+            }
+            return body;
+        }
+    }
 
     /** Creates the set of clusters; {@code selected} is empty if no cluster was selected. */
     public Clusters(SortedMap<String, ClientConfig> configs, String selected, int timeoutMillis, PrintWriter err) {
@@ -40,6 +49,20 @@ public final class Clusters {
         return selected;
     }
 
+    /** Whether no masters are configured. */
+    public boolean isEmpty() {
+        return configs.isEmpty();
+    }
+
+    /** Treats each master of the selected clusters as a cluster of its own, named by its admin address. */
+    public Clusters perMaster() throws CliException {
+        TreeMap<String, ClientConfig> masters = new TreeMap<>();
+        for (ClientConfig config : selected.isEmpty() ? configs.values() : List.of(config("--cluster", selected))) {
+            config.masters().forEach(master -> masters.put(master.toString(), config.onlyFor(master)));
+        }
+        return new Clusters(masters, "", timeoutMillis, err);
+    }
+
     /** Whether there are several clusters and none is selected. */
     public boolean spansMultiple() {
         return selected.isEmpty() && configs.size() > 1;
@@ -47,22 +70,26 @@ public final class Clusters {
 
     /** The client of the named cluster; {@code option} is used in the error message. */
     public AdminClient clientNamed(String option, String name) throws CliException {
+        AdminClient client = clients.get(name);
+        if (client == null) {
+            client = new AdminClient(config(option, name), timeoutMillis);
+            clients.put(name, client);
+        }
+        return client;
+    }
+
+    private ClientConfig config(String option, String name) throws CliException {
         ClientConfig config = configs.get(name);
         if (config == null) {
             throw new CliException(
                     ExitCode.USAGE,
                     option + ": '" + name + "' (must be one of 'clusters' in hactl.yaml, "
-                            + (configs.containsKey(ClientConfig.UNNAMED)
+                            + (configs.isEmpty() || configs.containsKey(ClientConfig.UNNAMED)
                                     ? "which has none, or is overridden by --masters or HA_MASTERS"
                                     : String.join(", ", configs.keySet()))
                             + ")");
         }
-        AdminClient client = clients.get(name);
-        if (client == null) {
-            client = new AdminClient(config, timeoutMillis);
-            clients.put(name, client);
-        }
-        return client;
+        return config;
     }
 
     /** The client of the selected cluster, the only cluster, or the cluster that owns the group. */

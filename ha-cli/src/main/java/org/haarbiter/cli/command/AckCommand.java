@@ -9,7 +9,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "ack",
-        description = {"Acknowledges an automatic failover of a group, which clears its failover cooldown."})
+        description = "Acknowledges a failover, which ends the cooldown. The cooldown delays the next automatic"
+                + " failover of the group, to prevent flapping.")
 final class AckCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

@@ -1,41 +1,39 @@
 package org.haarbiter.cli.command;
 
-import java.io.IOException;
-import org.haarbiter.cli.CliEnvironment;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.cli.client.Clusters;
+import org.haarbiter.common.api.GroupView;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.ArgSpec;
 
 /** The base class of commands that contact the masters. */
 abstract class ArbiterCommand extends HactlCommand {
 
+    /** The group that selects the cluster; null if the command has none. */
+    private @Nullable String targetGroup;
+
     @Override
-    public final Integer call() throws CliException {
-        if (hactl().isHtml() && !supportsHtml()) {
-            throw htmlNotSupported();
+    final int run() throws CliException {
+        targetGroup = groupArgument();
+        return run(hactl().clusters());
+    }
+
+    /** The value of the parameter or option labelled GROUP; null if none was given. */
+    @Nullable String groupArgument() throws CliException {
+        for (ArgSpec argument : spec().args()) {
+            if (argument.paramLabel().equals("GROUP")
+                    && !argument.originalStringValues().isEmpty()) {
+                return argument.originalStringValues().get(0);
+            }
         }
-        return needsMasters() ? run(hactl().clusters()) : runWithoutMasters();
-    }
-
-    /** Whether the command contacts the masters, given its options. */
-    boolean needsMasters() {
-        return true;
-    }
-
-    /** Runs the command if it needs no masters. */
-    int runWithoutMasters() throws CliException {
-        throw new IllegalStateException("this command needs masters");
-    }
-
-    /** Whether the command supports {@code -o html}. */
-    boolean supportsHtml() {
-        return false;
+        return null;
     }
 
     /** Runs the command against its target cluster. Multi-cluster commands override this. */
     int run(Clusters clusters) throws CliException {
-        return run(clusters.client(groupArgument()));
+        return run(clusters.client(targetGroup));
     }
 
     /** Runs the command, and returns the exit code. */
@@ -79,23 +77,7 @@ abstract class ArbiterCommand extends HactlCommand {
         void print(T view) throws CliException;
     }
 
-    /** Asks for confirmation on a terminal. Without a terminal, the confirmation must be given on the command line. */
-    final void confirm(String question, String expected) throws CliException {
-        CliEnvironment context = hactl().context();
-        if (!context.terminal()) {
-            throw new CliException(
-                    ExitCode.USAGE, question + " Cannot prompt without a terminal: add --yes to confirm.");
-        }
-        context.err().print(question + " Type " + expected + " to continue: ");
-        context.err().flush();
-        String line;
-        try {
-            line = context.in().readLine();
-        } catch (IOException e) {
-            throw new CliException(ExitCode.USAGE, "cannot read the confirmation: " + e.getMessage());
-        }
-        if (line == null || !line.strip().equals(expected)) {
-            throw new CliException(ExitCode.USAGE, "not confirmed; nothing was done");
-        }
+    static GroupView fetchGroup(AdminClient client, String group) throws CliException {
+        return client.read(client.get("/v1/groups/" + AdminClient.urlEncode(group)), GroupView.class);
     }
 }

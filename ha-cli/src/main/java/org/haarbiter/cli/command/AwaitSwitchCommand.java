@@ -17,6 +17,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** A command that starts a switch and can wait for it to complete. */
@@ -52,10 +53,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
             AdminCommand command,
             BiPredicate<String, String> isExpectedPrimary)
             throws CliException {
-        if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 3_600) {
-            throw new CliException(
-                    ExitCode.USAGE, "--wait-timeout: " + waitTimeoutSeconds + " (must be 1 to 3600 seconds)");
-        }
+        checkWaitTimeout(waitTimeoutSeconds, 3_600);
         GroupView before = fetchGroup(client, group);
         Optional<MemberView> target =
                 before.members().stream().filter(m -> m.name().equals(member)).findFirst();
@@ -82,10 +80,6 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
 
     final int waitTimeoutSeconds() {
         return waitTimeoutSeconds;
-    }
-
-    static final GroupView fetchGroup(AdminClient client, String group) throws CliException {
-        return client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class);
     }
 
     private int awaitCompletion(AdminClient client, String group, long epoch, Predicate<String> isExpectedPrimary)
@@ -164,7 +158,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                 && !view.dns().state().equals("pending");
     }
 
-    private static @org.jspecify.annotations.Nullable SwitchView fetchSwitch(
+    private static @Nullable SwitchView fetchSwitch(
             AdminClient client, String group, long epoch) throws CliException {
         AuditLogView log = client.read(
                 client.get("/v1/log?limit=1&group=" + urlEncode(group) + "&epoch=" + epoch), AuditLogView.class);

@@ -15,8 +15,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "backup",
-        description =
-                "Writes the masters' state to a file, from which ha-master restore rebuilds them. Needs the role admin.")
+        description = "Writes the masters' state to a file. ha-master restore rebuilds the arbiter cluster from it."
+                + " The file contains no database data. Needs the admin role.")
 final class BackupCommand extends ArbiterCommand {
     @Parameters(paramLabel = "FILE", description = "The file to create. Only its owner can read it.")
     private String file = "";
@@ -27,7 +27,7 @@ final class BackupCommand extends ArbiterCommand {
     @Option(
             names = "--local",
             description =
-                    "Take the state of the first master that responds, which may be behind. Works without a leader.")
+                    "Back up the first master that responds, whose state may be stale. Works without a leader.")
     private boolean local;
 
     @Override

@@ -2,9 +2,6 @@ package org.haarbiter.cli.command;
 
 import static org.haarbiter.cli.client.AdminClient.urlEncode;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -23,20 +20,18 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
         name = "check",
         description = {
-            "Lists every problem of the arbiter cluster and its groups, worst first, and the replicas that are eligible for promotion.",
-            "With --agent, checks whether this host is ready for an agent.",
-            "Exits with 0 if there are no problems or only info, 8 if the worst is a warning, and 9 if one is critical."
+            "Lists all problems, with an exit code for monitoring. Covers the arbiter cluster and its"
+                    + " groups, and shows the replicas that are eligible for promotion. To check a host before its"
+                    + " agent starts, run ha-agent check there.",
+            "Exits with 0 if there are no problems or only info, 8 if the worst is a warning, and 9 if"
+                    + " one is critical."
         })
 final class CheckCommand extends ArbiterCommand {
-    private static final List<Path> AGENT_PATHS =
-            List.of(Path.of("/usr/sbin/ha-agent"), Path.of("/usr/lib/ha-arbiter/agent/bin/ha-agent"));
-
     /**
      * The problems of the fleet status that do not count for a single group. No database group depends on an endpoint group, and a
      * group reports a pause itself if the pause applies to it.
@@ -53,30 +48,6 @@ final class CheckCommand extends ArbiterCommand {
             arity = "0..1",
             description = "Only this group, and the arbiter cluster that it depends on.")
     private @Nullable String group;
-
-    @Option(
-            names = "--agent",
-            paramLabel = "FILE",
-            description =
-                    "The settings file of an agent on this host. Checks the server's settings, the account's privileges (with the statement"
-                            + " that grants missing ones), disk, ports, masters and certificates. Requires ha-agent on this host.")
-    private @Nullable Path agentConfig;
-
-    /** The paths to search for ha-agent. In a checkout it is next to hactl, whose launcher sets the home directory. */
-    private static List<Path> agentPaths() {
-        List<Path> paths = new ArrayList<>();
-        String home = System.getProperty("org.haarbiter.home");
-        if (home != null) {
-            paths.add(Path.of(home, "scripts", "ha-agent"));
-        }
-        paths.addAll(AGENT_PATHS);
-        return paths;
-    }
-
-    @Override
-    boolean needsMasters() {
-        return agentConfig == null;
-    }
 
     @Override
     int run(AdminClient client) throws CliException {
@@ -150,36 +121,5 @@ final class CheckCommand extends ArbiterCommand {
                         problems.isEmpty()
                                 ? "No problems."
                                 : counts + ". Run 'hactl explain CODE' for causes and fixes.");
-    }
-
-    @Override
-    int runWithoutMasters() throws CliException {
-        Path settings = agentConfig;
-        if (settings == null || group != null) {
-            throw new CliException(ExitCode.USAGE, "--agent checks this host and cannot be combined with GROUP");
-        }
-        Path program = agentPaths().stream()
-                .filter(Files::isExecutable)
-                .findFirst()
-                .orElseThrow(
-                        () -> new CliException(
-                                ExitCode.USAGE,
-                                "--agent: there is no " + AGENT_PATHS.get(0)
-                                        + " (install ha-arbiter-agent here, or run 'ha-agent check --config FILE' on the agent's host)"));
-        try {
-            int code = new ProcessBuilder(program.toString(), "check", "--config", settings.toString())
-                    .inheritIO()
-                    .start()
-                    .waitFor();
-            return switch (code) {
-                case ExitCode.OK, ExitCode.USAGE, ExitCode.WARNING, ExitCode.CRITICAL -> code;
-                default -> ExitCode.REJECTED;
-            };
-        } catch (IOException e) {
-            throw new CliException(ExitCode.REJECTED, program + " cannot be started: " + e.getMessage());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new CliException(ExitCode.INCOMPLETE, "interrupted");
-        }
     }
 }

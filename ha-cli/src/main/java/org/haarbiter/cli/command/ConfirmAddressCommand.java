@@ -17,14 +17,17 @@ import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.StatusView;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
         name = "confirm-address",
         description = {
-            "Records the new addresses that members' agents report, so that replicas, DNS records and Sentinel clients use them.",
-            "Shows the old and new addresses, prompts, and confirms exactly those. Each group changes all of its addresses or none."
+            "Accepts the new addresses that agents report. Replicas, DNS records and Sentinel clients"
+                    + " then use them.",
+            "Shows the old and new addresses, and prompts for confirmation. Each group changes all of"
+                    + " its addresses or none."
         })
 final class ConfirmAddressCommand extends MutatingCommand {
     /** After this many groups, requests are paced to stay below the admin port's rate limit. */
@@ -50,10 +53,8 @@ final class ConfirmAddressCommand extends MutatingCommand {
     @Option(names = "--dry-run", description = "Only show the addresses.")
     private boolean dryRun;
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not prompt for confirmation.")
-    private boolean yes;
+    @Mixin
+    private Confirmation confirmation = new Confirmation();
 
     /**
      * The machine-readable output.
@@ -79,9 +80,7 @@ final class ConfirmAddressCommand extends MutatingCommand {
         rejectDuplicates(changes);
         Report report = new Report(changes, new ArrayList<>(), new TreeMap<>());
         if (!dryRun && !changes.isEmpty()) {
-            if (!yes) {
-                confirm("Replicas and clients will be sent to the new addresses.", "yes");
-            }
+            confirmation.require(hactl(), "Replicas and clients will be sent to the new addresses.", "yes");
             sendAll(client, report);
         }
         if (hactl().isMachineOutput()) {
@@ -150,7 +149,7 @@ final class ConfirmAddressCommand extends MutatingCommand {
         List<List<String>> rows = new ArrayList<>();
         changes.forEach((name, groupChanges) -> groupChanges.forEach(
                 change -> rows.add(List.of(name, change.member(), change.site(), change.from(), change.to()))));
-        boolean prompts = !yes && !dryRun;
+        boolean prompts = !confirmation.isGiven() && !dryRun;
         if (!rows.isEmpty() && (prompts || !hactl().isMachineOutput())) {
             PrintWriter writer = hactl().isMachineOutput() ? hactl().context().err() : out();
             writer.print(

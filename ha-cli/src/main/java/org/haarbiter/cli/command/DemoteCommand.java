@@ -8,9 +8,10 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "demote",
-        description = "Switches over from the primary to the best candidate, which the arbiter selects.")
+        description = "Switches over from the given primary to the best replica. Rejected if MEMBER is not the"
+                + " primary.")
 final class DemoteCommand extends GroupSwitchCommand {
-    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member's name.")
+    @Parameters(index = "1", paramLabel = "MEMBER", description = "The current primary.")
     private String member = "";
 
     @Override

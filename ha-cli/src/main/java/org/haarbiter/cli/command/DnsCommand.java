@@ -19,10 +19,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "dns",
-        description = {
-            "Shows the zone: each authoritative server with its mismatches, each name with its addresses, and the"
-                    + " static records. With GROUP, shows only that group's names."
-        },
+        description = "Shows, verifies and repairs DNS records. Without a command, shows each authoritative server"
+                + " with its mismatches, each name with its addresses, and the static records.",
         subcommands = {DnsCommand.Diff.class, DnsCommand.Repair.class, DnsCommand.Set.class, DnsCommand.Remove.class})
 final class DnsCommand extends ArbiterCommand {
 
@@ -129,10 +127,8 @@ final class DnsCommand extends ArbiterCommand {
 
     @Command(
             name = "diff",
-            description = {
-                "Queries every authoritative server now, and prints the desired and served records of each name that differs."
-                        + " Exits with 1 if a name differs or a server is unreachable."
-            })
+            description = "Compares the served records with the desired ones. Queries every authoritative server now."
+                    + " Exits with 1 if a name differs or a server is unreachable.")
     static final class Diff extends ArbiterCommand {
         @Parameters(paramLabel = "GROUP", arity = "0..1", description = GROUP)
         private @Nullable String group;
@@ -154,22 +150,21 @@ final class DnsCommand extends ArbiterCommand {
 
     @Command(
             name = "repair",
-            description = {
-                "Republishes the DNS records of all groups, regardless of the last read-back, and waits until every server serves them."
-                        + " If the zone holds newer epochs than the log, as after a restore of the masters, it first raises the log's epochs."
-            })
+            description = "Republishes DNS records, and waits until they are served. If the zone has newer epochs"
+                    + " than the masters, as after a restore from a backup, the masters' epochs are raised first.")
     static final class Repair extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", arity = "0..1", description = GROUP)
         private @Nullable String group;
 
-        @Option(names = "--wait", paramLabel = "SECONDS", description = "The maximum time to wait (default: 30).")
+        @Option(
+                names = "--wait-timeout",
+                paramLabel = "SECONDS",
+                description = "The maximum time to wait (default: 30).")
         private int waitSeconds = 30;
 
         @Override
         int run(AdminClient client) throws CliException {
-            if (waitSeconds < 1 || waitSeconds > 3_600) {
-                throw new CliException(ExitCode.USAGE, "--wait: " + waitSeconds + " (must be 1 to 3600 seconds)");
-            }
+            checkWaitTimeout(waitSeconds, 3_600);
             CommandResult result = send(client, new AdminCommand.RepairDns(group, user(), reason()));
             long deadline = System.nanoTime() + waitSeconds * 1_000_000_000L;
             List<String> remaining = fetchDifferences(client);
@@ -197,10 +192,8 @@ final class DnsCommand extends ArbiterCommand {
 
     @Command(
             name = "set",
-            description = {
-                "Sets static records in the zone of the embedded DNS server, replacing the name's records of this type. Records of"
-                        + " groups and traffic classes are managed automatically."
-            })
+            description = "Sets static records in the embedded DNS server. Replaces the name's records of this type."
+                    + " Records of groups and traffic classes are managed automatically.")
     static final class Set extends MutatingCommand {
         @Parameters(index = "0", paramLabel = "NAME", description = NAME)
         private String name = "";

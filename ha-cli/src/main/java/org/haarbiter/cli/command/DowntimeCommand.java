@@ -12,10 +12,9 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "downtime",
-        description = {
-            "Marks a replica as under maintenance. During the downtime it is not promoted, it is removed from the read names, and its problems"
-                    + " are shown as expected and raise no alert. Run it again to change the reason and the end time."
-        })
+        description = "Marks a replica as under maintenance. It is not promoted automatically, it is removed from the"
+                + " DNS names for readers, and its problems raise no alert. Run it again to change the reason and"
+                + " the end time.")
 final class DowntimeCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

@@ -8,14 +8,14 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 @Command(
         name = "drill",
-        description = {
-            "Tests that a group can switch. The group must be healthy and its 'drills' setting must allow it. Performs a switchover,"
-                    + " or kills the primary's server, and waits until the group has recovered. Exits with 0 if the drill passed."
-        })
+        description = "Tests that a group can switch over or fail over. Performs a switchover, or kills the primary's"
+                + " server, and waits until the group has recovered. The group must be healthy, and hactl group"
+                + " set --drills must allow it. Exits with 0 if the drill passed.")
 final class DrillCommand extends GroupSwitchCommand {
     private static final long POLL_MILLIS = 200;
 
@@ -27,16 +27,14 @@ final class DrillCommand extends GroupSwitchCommand {
             })
     private boolean kill;
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not prompt for confirmation.")
-    private boolean yes;
+    @Mixin
+    private Confirmation confirmation = new Confirmation();
 
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
-        if (kill && !yes) {
-            confirm("The primary server of " + group() + " will be killed.", group());
+        if (kill) {
+            confirmation.require(hactl(), "The primary server of " + group() + " will be killed.", group());
         }
         long startNanos = System.nanoTime();
         AdminCommand command = kill

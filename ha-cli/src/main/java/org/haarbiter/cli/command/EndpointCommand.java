@@ -22,10 +22,9 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "endpoint",
-        description = {
-            "Manages endpoint groups. An endpoint group is a set of non-database addresses that the masters health-check, with a DNS name that resolves to the"
-                    + " usable ones."
-        },
+        description = "Manages health-checked DNS names for other services. An endpoint group is a set of"
+                + " non-database addresses that the masters check, with a DNS name that resolves to the healthy"
+                + " ones.",
         subcommands = {
             EndpointCommand.ListAll.class,
             EndpointCommand.Show.class,
@@ -40,11 +39,7 @@ final class EndpointCommand extends ParentCommand {
     private static final String NAME = "The endpoint group, which is also its DNS name relative to the zone.";
     private static final String ENDPOINT = "The endpoint's name in its group.";
 
-    EndpointCommand() {
-        super("missing subcommand: hactl endpoint list, show, set, remove, drain, undrain or override");
-    }
-
-    @Command(name = "list", description = "Lists all endpoint groups with their number of healthy endpoints.")
+    @Command(name = "list", description = "Lists all endpoint groups.")
     static final class ListAll extends ArbiterCommand {
         @Override
         int run(AdminClient client) throws CliException {
@@ -81,8 +76,8 @@ final class EndpointCommand extends ParentCommand {
 
     @Command(
             name = "show",
-            description =
-                    "Shows one endpoint group: each endpoint, whether it is in DNS, each master's check result, and the traffic shares.")
+            description = "Shows one endpoint group in detail. Lists each endpoint with its DNS status, each master's"
+                    + " check result, and its share of the traffic.")
     static final class Show extends ArbiterCommand {
         @Parameters(paramLabel = "NAME", description = NAME)
         private String name = "";
@@ -118,7 +113,7 @@ final class EndpointCommand extends ParentCommand {
                         describeChecks(endpoint)));
             }
             out().print(printer.table(
-                    List.of("ENDPOINT", "ADDRESS", "SITE", "HEALTH", "FOR", "DNS", "OVERRIDE", "SHARE", "CHECKERS"),
+                    List.of("ENDPOINT", "ADDRESS", "SITE", "HEALTH", "DURATION", "DNS", "OVERRIDE", "SHARE", "CHECKS"),
                     rows));
             for (EndpointGroupView.EndpointView endpoint : view.endpoints()) {
                 if (!endpoint.override().isEmpty()) {
@@ -141,7 +136,7 @@ final class EndpointCommand extends ParentCommand {
                                 shares.entrySet().stream()
                                         .map(share -> share.getKey() + " " + percent(share.getValue()))
                                         .collect(Collectors.joining(", ")))));
-                out().print(printer.table(List.of("CLIENTS OF", "ARE SENT TO"), regions));
+                out().print(printer.table(List.of("CLIENT REGION", "SHARES"), regions));
             }
         }
 
@@ -170,10 +165,8 @@ final class EndpointCommand extends ParentCommand {
 
     @Command(
             name = "set",
-            description = {
-                "Creates or updates an endpoint group and its health check from a file (docs/how-to/endpoint-groups.md). An existing group"
-                        + " is changed to match the file; endpoints that remain keep their state."
-            })
+            description = "Creates or updates an endpoint group from a YAML file. Endpoints that remain in the group"
+                    + " keep their state. docs/how-to/endpoint-groups.md describes the file.")
     static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "NAME", description = NAME)
         private String name = "";
@@ -235,8 +228,8 @@ final class EndpointCommand extends ParentCommand {
 
     @Command(
             name = "drain",
-            description =
-                    "Removes an endpoint from DNS, regardless of its health, until it is undrained. Rejected if no other endpoint is healthy.")
+            description = "Removes an endpoint from DNS for maintenance. It stays out, regardless of its health,"
+                    + " until hactl endpoint undrain. Rejected if no other endpoint is healthy.")
     static final class Drain extends SingleEndpointCommand {
         @Override
         CommandFactory commandFactory() {
@@ -244,7 +237,7 @@ final class EndpointCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "undrain", description = "Ends a drain: the endpoint returns to DNS once it is healthy.")
+    @Command(name = "undrain", description = "Returns a drained endpoint to DNS once it is healthy.")
     static final class Undrain extends SingleEndpointCommand {
         @Override
         CommandFactory commandFactory() {
@@ -254,8 +247,8 @@ final class EndpointCommand extends ParentCommand {
 
     @Command(
             name = "override",
-            description =
-                    "Overrides the health checks: keeps an endpoint in or out of DNS, by default as it is now, until --clear.")
+            description = "Forces an endpoint into or out of DNS, ignoring its checks. Without --up or --down,"
+                    + " freezes its current state. The override lasts until --clear.")
     static final class SetOverride extends SingleEndpointCommand {
         /** Mutually exclusive options. Without one, the endpoint keeps its current state. */
         static final class OverrideOptions {

@@ -1,16 +1,13 @@
 package org.haarbiter.cli.command;
 
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.api.SiteView;
 import picocli.CommandLine.Command;
 
 @Command(
         name = "evacuate",
-        description = {
-            "Moves all primaries out of a site with lossless switchovers. Groups move in priority order, a few at a time."
-                    + " Until hactl failback, a member in the site is promoted only if there is no other"
-                    + " candidate. Prompts for confirmation."
-        })
+        description = "Moves all primaries out of a site. Groups switch over without data loss, in priority order, a"
+                + " few at a time. Until hactl failback, a member in the site is promoted only if there is no"
+                + " other candidate. Prompts for confirmation.")
 final class EvacuateCommand extends RelocationCommand {
     @Override
     CommandFactory commandFactory() {
@@ -23,7 +20,7 @@ final class EvacuateCommand extends RelocationCommand {
     }
 
     @Override
-    String confirmationPrompt(SiteView view, long movable) {
+    String confirmationPrompt(long movable) {
         return movable + " group(s) will leave site " + site() + ".";
     }
 }

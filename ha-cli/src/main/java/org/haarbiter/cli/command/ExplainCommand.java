@@ -16,9 +16,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-@Command(
-        name = "explain",
-        description = "Explains a problem code: its causes, its impact and the fix. Works without masters.")
+@Command(name = "explain", description = "Explains a problem code: causes, impact and fix. Works without masters.")
 final class ExplainCommand extends HactlCommand {
     private static final int MAX_SUGGESTIONS = 5;
 
@@ -41,10 +39,7 @@ final class ExplainCommand extends HactlCommand {
     }
 
     @Override
-    public Integer call() throws CliException {
-        if (hactl().isHtml()) {
-            throw htmlNotSupported();
-        }
+    int run() throws CliException {
         List<Entry> entries = TroubleshootingGuide.entries();
         if (code == null) {
             list(entries);

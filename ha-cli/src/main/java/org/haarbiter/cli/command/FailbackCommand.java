@@ -4,16 +4,13 @@ import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.common.api.AdminCommand;
-import org.haarbiter.common.api.SiteView;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 @Command(
         name = "failback",
-        description = {
-            "Ends the evacuation of a site, and switches the evacuated groups back to their previous primaries."
-                    + " Prompts for confirmation."
-        })
+        description = "Moves the primaries back to an evacuated site. Ends the evacuation, and switches each"
+                + " evacuated group over to its previous primary. Prompts for confirmation.")
 final class FailbackCommand extends RelocationCommand {
     @Option(names = "--stay", description = "Only end the evacuation; every group stays where it is.")
     private boolean stay;
@@ -38,7 +35,7 @@ final class FailbackCommand extends RelocationCommand {
     }
 
     @Override
-    String confirmationPrompt(SiteView view, long movable) {
+    String confirmationPrompt(long movable) {
         return movable + " group(s) will return to site " + site() + ".";
     }
 }

@@ -9,10 +9,9 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "fence",
-        description = {
-            "Takes a replica out of service until hactl unfence, even across restarts. It rejects writes, stops replicating, and is neither a candidate nor in the read"
-                    + " names. A primary cannot be fenced: switch over first."
-        })
+        description = "Takes a replica out of service. It rejects writes, stops replicating, is not promoted, and is"
+                + " removed from the DNS names for readers. This lasts until hactl unfence, even across restarts."
+                + " To fence a primary, switch over first.")
 final class FenceCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

@@ -18,10 +18,9 @@ import picocli.CommandLine.Option;
 
 @Command(
         name = "apply",
-        description = {
-            "Updates groups to match the files, and prints the changes. Settings and groups that the files omit are left"
-                    + " unchanged. All errors in all files are reported at once; if there are any, nothing is changed."
-        })
+        description = "Updates groups to match YAML files. Prints the changes. Settings and groups that the files"
+                + " omit are left unchanged. All errors in all files are reported at once; if there are any,"
+                + " nothing is changed.")
 final class GroupApplyCommand extends GroupFilesCommand {
     private static final String EXTENSION = ".yaml";
 
@@ -43,11 +42,7 @@ final class GroupApplyCommand extends GroupFilesCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        String reasonText = reason == null ? "" : reason.strip();
-        if (!dryRun && reasonText.isEmpty()) {
-            throw new CliException(
-                    ExitCode.USAGE, "--reason: missing (must give a reason for the audit log; or give --dry-run)");
-        }
+        String reasonText = dryRun ? "" : requireReason(reason);
         SortedMap<String, GroupSettings> desired;
         try {
             desired = GroupFile.read(expandDirectories(files));

@@ -25,7 +25,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "group",
-        description = "Lists and shows groups, changes their policy, moves one to another cluster, or deletes one.",
+        description = "Lists, shows, configures, moves and deletes groups.",
         subcommands = {
             GroupCommand.ListAll.class,
             GroupCommand.Show.class,
@@ -39,12 +39,6 @@ import picocli.CommandLine.Parameters;
 final class GroupCommand extends ParentCommand {
     static final List<String> HEADERS =
             List.of("GROUP", "ENGINE", "STATE", "PRIMARY", "ADDRESS", "EPOCH", "HEALTHY", "LAG", "DNS");
-
-    GroupCommand() {
-        super(
-                "missing subcommand: hactl group list, hactl group show GROUP, hactl group history GROUP, hactl group set GROUP, hactl group apply -f FILE, hactl group edit GROUP, hactl group move GROUP, or"
-                        + " hactl group forget GROUP");
-    }
 
     static String table(TablePrinter printer, List<GroupSummary> groups) {
         return groups.isEmpty()
@@ -92,10 +86,8 @@ final class GroupCommand extends ParentCommand {
 
     @Command(
             name = "set",
-            description = {
-                "Changes a group's policy, such as its durability and its priority in a mass failure. Omitted options are left unchanged."
-                        + " The arbiter reconfigures the servers to match."
-            })
+            description = "Changes a group's durability, priority or drill policy. Omitted options are left"
+                    + " unchanged. The arbiter reconfigures the servers to match.")
     static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
@@ -120,35 +112,38 @@ final class GroupCommand extends ParentCommand {
     @Command(
             name = "forget",
             description = {
-                "Deletes a decommissioned group from hactl status, alerts and DNS. Stop its servers and their agents first:"
-                        + " while agents report, the group would be adopted again. Prompts for confirmation.",
-                "For a group that is not adopted yet, cancels the registration made by hactl import; the group is then adopted based on what its agents"
-                        + " report."
+                "Deletes a decommissioned group. It is removed from hactl status, alerts and DNS. Stop"
+                        + " its servers and their agents first: while agents send heartbeats, the group would be"
+                        + " adopted again. Prompts for confirmation.",
+                "For a group that is not adopted yet, cancels the registration made by hactl import;"
+                        + " the group is then adopted based on what its agents report."
             })
     static final class Forget extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
 
-        @Option(
-                names = {"-y", "--yes"},
-                description = "Do not prompt for confirmation.")
-        private boolean yes;
+        @Mixin
+        private Confirmation confirmation = new Confirmation();
 
         @Override
         int run(AdminClient client) throws CliException {
             checkReason();
-            if (!yes
-                    && client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class)
-                                    .epoch()
-                            > 0) {
-                confirm("The arbiter will delete " + group + " with all its members and DNS records.", group);
+            if (!confirmation.isGiven() && fetchGroup(client, group).epoch() > 0) {
+                confirmation.require(hactl(), "The arbiter will delete " + group + " with all its members and DNS records.", group);
             }
             send(client, new AdminCommand.DeleteGroup(group, user(), reason()));
             return ExitCode.OK;
         }
     }
 
-    @Command(name = "show", description = "Shows one group in detail: members, positions, lease and DNS.")
+    @Command(
+            name = "show",
+            description = {
+                "Shows one group in detail: members, positions, lease and DNS.",
+                "BEHIND is what a replica has not yet received from the primary, and TO APPLY is what"
+                        + " it has received but not applied. WRITES shows whether the member is writable, and"
+                        + " since which epoch. LEASE is how long the primary may stay writable without a renewal."
+            })
     static final class Show extends ArbiterCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";
@@ -189,14 +184,14 @@ final class GroupCommand extends ParentCommand {
             }
             StatusCommand.printScheduled(out, view.name(), view.scheduled());
             if (!view.guarantees().durability().isEmpty()) {
-                out.println("Acknowledgement: " + view.guarantees().ackDescription() + " (desired: "
+                out.println("Commit acks:     " + view.guarantees().ackDescription() + " (desired: "
                         + view.guarantees().desiredAcks() + ")");
-                out.println("Without masters: "
+                out.println("On quorum loss:  "
                         + (view.guarantees().peers().isEmpty()
                                 ? "the primary would be fenced"
                                 : "the primary stays writable while the agents of "
                                         + String.join(", ", view.guarantees().peers()) + " renew its lease"));
-                out.println("Agent lost:      " + view.guarantees().agentLossProtection());
+                out.println("On agent loss:   " + view.guarantees().agentLossProtection());
             }
             out.println();
             out.print(printer.table(

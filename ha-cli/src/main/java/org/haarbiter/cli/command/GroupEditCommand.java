@@ -18,10 +18,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "edit",
-        description = {
-            "Opens a group's policy and traffic classes in an editor ($VISUAL, else $EDITOR, else vi), and applies"
-                    + " the saved file."
-        })
+        description = "Edits a group's policy and traffic classes in an editor. Uses $VISUAL, $EDITOR or vi, and"
+                + " applies the saved file.")
 final class GroupEditCommand extends GroupFilesCommand {
     private static final String DEFAULT_EDITOR = "vi";
 
@@ -37,9 +35,7 @@ final class GroupEditCommand extends GroupFilesCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        if (reason.isBlank()) {
-            throw new CliException(ExitCode.USAGE, "--reason: empty (must give a reason for the audit log)");
-        }
+        requireReason(reason);
         Path file = null;
         boolean keepFile = false;
         try {

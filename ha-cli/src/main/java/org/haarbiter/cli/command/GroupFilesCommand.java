@@ -1,9 +1,5 @@
 package org.haarbiter.cli.command;
 
-import static org.haarbiter.cli.client.AdminClient.urlEncode;
-
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -15,7 +11,6 @@ import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.cli.output.TablePrinter;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupSettings;
-import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
 
@@ -60,7 +55,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
             }
         }
         if (hactl().isMachineOutput()) {
-            hactl().print(toJson(new Outcome(groups, !dryRun)));
+            hactl().print(AdminClient.toJson(new Outcome(groups, !dryRun)));
         } else {
             printSummary(groups, dryRun);
         }
@@ -91,8 +86,7 @@ abstract class GroupFilesCommand extends ArbiterCommand {
 
     /** Fetches the current settings of a group. A group that is not adopted has none and is reported as not found. */
     static GroupSettings fetchSettings(AdminClient client, String name) throws CliException {
-        GroupSettings settings = client.read(client.get("/v1/groups/" + urlEncode(name)), GroupView.class)
-                .settings();
+        GroupSettings settings = fetchGroup(client, name).settings();
         if (settings == null) {
             throw new CliException(
                     ExitCode.NOT_FOUND,
@@ -148,13 +142,5 @@ abstract class GroupFilesCommand extends ArbiterCommand {
                                 + " rejected (the other changes remain in effect; fix the file and apply it again)"
                         : "")
                 + (dryRun ? "; nothing was changed" : ""));
-    }
-
-    private static String toJson(Outcome outcome) throws CliException {
-        try {
-            return new ObjectMapper().writeValueAsString(outcome);
-        } catch (JsonProcessingException e) {
-            throw new CliException(ExitCode.USAGE, "cannot serialize as JSON: " + e.getOriginalMessage());
-        }
     }
 }

@@ -2,12 +2,8 @@ package org.haarbiter.cli.command;
 
 import static org.haarbiter.cli.client.AdminClient.urlEncode;
 
-import java.time.Instant;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.client.AdminClient;
@@ -19,11 +15,9 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "history",
-        description =
-                "Shows a group's primaries with their time, epoch and reason, newest first, as far back as the leader's audit"
-                        + " log reaches.")
+        description = "Lists a group's primaries, newest first. Shows the time, epoch and reason of each, as far back"
+                + " as the leader's audit log reaches.")
 final class GroupHistoryCommand extends ArbiterCommand {
-    private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
@@ -46,7 +40,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
             }
             long start = switchView.startedAtMillis() + Objects.requireNonNullElse(switchView.durationMillis(), 0L);
             rows.add(List.of(
-                    Instant.ofEpochMilli(start).atZone(ZoneId.systemDefault()).format(DATE_TIME),
+                    TablePrinter.dateTime(start),
                     switchView.to(),
                     Long.toString(switchView.epoch()),
                     TablePrinter.duration(Math.max(0, end - start)) + (isCurrent ? " so far" : ""),
@@ -60,7 +54,7 @@ final class GroupHistoryCommand extends ArbiterCommand {
             out().println("The audit log records no primary of group '" + log.group() + "'.");
             return;
         }
-        out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "FOR", "TYPE", "BY", "REASON"), rows));
+        out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "DURATION", "TYPE", "ACTOR", "REASON"), rows));
         if (log.hasMore()) {
             out().println("(for older entries: hactl log " + log.group() + " --until DURATION)");
         }

@@ -30,10 +30,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "move",
         description = {
-            "Moves a group, with its policy and traffic classes, to another of the 'clusters' in hactl.yaml. The primary does not change and"
-                    + " stays writable.",
-            "The first run reserves the group in the target cluster and prints the masters to add to its agents' settings. The second run moves it."
-                    + " If a run is interrupted, the next one completes it."
+            "Moves a group to another arbiter cluster. The target is one of 'clusters' in hactl.yaml."
+                    + " The group keeps its policy and traffic classes, and its primary stays writable.",
+            "The first run reserves the group in the target cluster and prints the masters to add to"
+                    + " its agents' settings. The second run moves it. If a run is interrupted, the next one"
+                    + " completes it."
         })
 final class GroupMoveCommand extends MutatingCommand {
     private static final long POLL_MILLIS = 100;
@@ -165,11 +166,11 @@ final class GroupMoveCommand extends MutatingCommand {
     /** Makes the target cluster take over the released group, and waits until the group is steady there. */
     @Override
     int run(AdminClient target) throws CliException {
-        if (!fetchGroup(target).ownerCluster().isEmpty()) {
+        if (!fetchGroup(target, group).ownerCluster().isEmpty()) {
             send(target, new AdminCommand.TakeOverGroup(group, true, user(), reason()));
         }
         long deadline = deadline();
-        GroupView view = fetchGroup(target);
+        GroupView view = fetchGroup(target, group);
         while (view.epoch() == 0 || !view.phase().equals("steady")) {
             if (System.nanoTime() - deadline > 0) {
                 throw new CliException(
@@ -178,7 +179,7 @@ final class GroupMoveCommand extends MutatingCommand {
                                 + ProblemPrinter.inline(view.problems()));
             }
             sleep(POLL_MILLIS, "the move continues");
-            view = fetchGroup(target);
+            view = fetchGroup(target, group);
         }
         printMessage("Cluster " + to + " manages group " + group + ": primary " + view.primary() + ", epoch "
                 + view.epoch() + ".");
@@ -187,7 +188,7 @@ final class GroupMoveCommand extends MutatingCommand {
 
     /** Waits until the target cluster could adopt the group immediately. Until then, the source cluster manages it. */
     private void awaitAdoptable(AdminClient target) throws CliException {
-        RegistrationView expected = fetchGroup(target).registration();
+        RegistrationView expected = fetchGroup(target, group).registration();
         if (expected != null && !expected.pendingMembers().isEmpty()) {
             throw new CliException(
                     ExitCode.INCOMPLETE,
@@ -264,9 +265,5 @@ final class GroupMoveCommand extends MutatingCommand {
 
     private String path() {
         return "/v1/groups/" + urlEncode(group);
-    }
-
-    private GroupView fetchGroup(AdminClient client) throws CliException {
-        return client.read(client.get(path()), GroupView.class);
     }
 }

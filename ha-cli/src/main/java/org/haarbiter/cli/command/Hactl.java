@@ -1,9 +1,10 @@
 package org.haarbiter.cli.command;
 
-import java.io.PrintWriter;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.Predicate;
 import org.haarbiter.cli.CliEnvironment;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
@@ -13,29 +14,24 @@ import org.haarbiter.cli.client.Clusters;
 import org.haarbiter.cli.output.ProblemPrinter;
 import org.haarbiter.cli.output.TablePrinter;
 import org.haarbiter.cli.output.YamlText;
-import org.haarbiter.common.os.BuildVersion;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.IVersionProvider;
-import picocli.CommandLine.Model.ArgGroupSpec;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Model.OptionSpec;
-import picocli.CommandLine.Model.PositionalParamSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.ScopeType;
-import picocli.CommandLine.Spec;
+import picocli.CommandLine.UnmatchedArgumentException;
 
-/** The command line of the arbiter. Its commands are in {@link #COMMANDS}. */
+/** The command line of the arbiter. Its commands are in {@link #CATEGORIES}. */
 @Command(
         name = "hactl",
-        mixinStandardHelpOptions = true,
-        scope = ScopeType.INHERIT,
-        versionProvider = Hactl.Version.class,
-        sortOptions = false,
-        description = "Inspects and controls HA Arbiter.",
-        exitCodeListHeading = "%nExit codes:%n",
+        description = {
+            "Inspects and controls HA Arbiter, which fails over MySQL, MariaDB, Redis and Elasticsearch.",
+            "A group is a primary and its replicas, and each of these servers is a member. A master is an ha-master"
+                    + " process, never a database server. A switch is a failover or a switchover, and raises the"
+                    + " group's epoch."
+        },
         exitCodeList = {
             "0:success",
             "1:rejected by the arbiter, the switch did not end as requested, or DNS records differ (dns diff)",
@@ -48,48 +44,63 @@ import picocli.CommandLine.Spec;
             "8:hactl check found problems, and the worst is a warning",
             "9:hactl check found a critical problem"
         })
-public final class Hactl implements Runnable {
+public final class Hactl {
+
+    /** Commands with a common purpose, which the help lists under one heading. */
+    record Category(String title, List<Class<?>> commands) {
+        Category(String title, Class<?>... commands) {
+            this(title, List.of(commands));
+        }
+    }
 
     /**
      * The command classes, in help order. A command's name is its class name without "Command". Picocli reads
      * annotations by reflection, and doing so for all commands would dominate hactl's run time, so only the commands
      * named on the command line are loaded.
      */
-    private static final List<Class<?>> COMMANDS = List.of(
-            StatusCommand.class,
-            WatchCommand.class,
-            TopologyCommand.class,
-            GroupCommand.class,
-            MemberCommand.class,
-            TrafficClassCommand.class,
-            DnsCommand.class,
-            EndpointCommand.class,
-            ImportCommand.class,
-            WhyCommand.class,
-            CheckCommand.class,
-            ExplainCommand.class,
-            LogCommand.class,
-            ReportCommand.class,
-            PlanCommand.class,
-            ApplyCommand.class,
-            PromoteCommand.class,
-            SwitchoverCommand.class,
-            FailoverCommand.class,
-            DemoteCommand.class,
-            DrillCommand.class,
-            FenceCommand.class,
-            UnfenceCommand.class,
-            RebuildCommand.class,
-            AckCommand.class,
-            NoteCommand.class,
-            PauseCommand.class,
-            ResumeCommand.class,
-            DowntimeCommand.class,
-            EvacuateCommand.class,
-            FailbackCommand.class,
-            MasterCommand.class,
-            BackupCommand.class,
-            CompletionCommand.class);
+    static final List<Category> CATEGORIES = List.of(
+            new Category(
+                    "Monitoring",
+                    StatusCommand.class,
+                    WatchCommand.class,
+                    TopologyCommand.class,
+                    LogCommand.class,
+                    ReportCommand.class),
+            new Category(
+                    "Troubleshooting",
+                    CheckCommand.class,
+                    WhyCommand.class,
+                    ExplainCommand.class,
+                    NoteCommand.class),
+            new Category(
+                    "Changing the primary",
+                    PlanCommand.class,
+                    SwitchoverCommand.class,
+                    FailoverCommand.class,
+                    PromoteCommand.class,
+                    DemoteCommand.class,
+                    AckCommand.class,
+                    DrillCommand.class),
+            new Category(
+                    "Maintenance",
+                    PauseCommand.class,
+                    ResumeCommand.class,
+                    DowntimeCommand.class,
+                    FenceCommand.class,
+                    UnfenceCommand.class,
+                    RebuildCommand.class,
+                    EvacuateCommand.class,
+                    FailbackCommand.class),
+            new Category(
+                    "Groups and DNS",
+                    GroupCommand.class,
+                    MemberCommand.class,
+                    TrafficClassCommand.class,
+                    DnsCommand.class,
+                    EndpointCommand.class,
+                    ImportCommand.class),
+            new Category("Arbiter cluster", MasterCommand.class, BackupCommand.class),
+            new Category("Other commands", HelpCommand.class, VersionCommand.class, CompletionCommand.class));
 
     /** The output format. */
     enum Output {
@@ -103,13 +114,12 @@ public final class Hactl implements Runnable {
         html
     }
 
-    /** The build's version. */
-    static final class Version implements IVersionProvider {
-        @Override
-        public String[] getVersion() {
-            return new String[] {"hactl " + BuildVersion.VERSION};
-        }
-    }
+    /**
+     * The machine-readable form of an error that hactl detected itself. It has the fields of the API's errors.
+     *
+     * @param error see {@link ExitCode#errorName}
+     */
+    record ErrorReport(String error, String message) {}
 
     private final CliEnvironment context;
 
@@ -117,8 +127,8 @@ public final class Hactl implements Runnable {
             names = "--masters",
             scope = ScopeType.INHERIT,
             paramLabel = "HOST:PORT,...",
-            description = "The masters' admin addresses; otherwise $HA_MASTERS, ~/.config/ha-arbiter/hactl.yaml or"
-                    + " /etc/ha-arbiter/hactl.yaml.")
+            description = "The masters' admin addresses (default: $HA_MASTERS, or 'masters' in"
+                    + " ~/.config/ha-arbiter/hactl.yaml or /etc/ha-arbiter/hactl.yaml).")
     private @Nullable String masters;
 
     @Option(
@@ -126,7 +136,8 @@ public final class Hactl implements Runnable {
             scope = ScopeType.INHERIT,
             paramLabel = "NAME",
             description =
-                    "One of the 'clusters' in hactl.yaml; otherwise $HA_CLUSTER, or the cluster that owns the group.")
+                    "The arbiter cluster, one of 'clusters' in hactl.yaml (default: $HA_CLUSTER, or the one that"
+                            + " manages the group).")
     private @Nullable String cluster;
 
     @Option(
@@ -134,22 +145,22 @@ public final class Hactl implements Runnable {
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
             description =
-                    "The CA that issues the masters' certificates, which enables HTTPS; otherwise $HA_CA or 'ca' in hactl.yaml. Without a CA, plain"
-                            + " HTTP is used.")
+                    "The CA certificate that verifies the masters (default: $HA_CA, or 'ca' in hactl.yaml). With a CA,"
+                            + " hactl uses HTTPS, otherwise HTTP.")
     private @Nullable Path ca;
 
     @Option(
             names = "--cert",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
-            description = "Your client certificate; otherwise $HA_CERT or 'certificate' in hactl.yaml.")
+            description = "Your client certificate (default: $HA_CERT, or 'certificate' in hactl.yaml).")
     private @Nullable Path certificate;
 
     @Option(
             names = "--key",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
-            description = "The certificate's key, readable only by you; otherwise $HA_KEY or 'key' in hactl.yaml.")
+            description = "Your private key, readable only by you (default: $HA_KEY, or 'key' in hactl.yaml).")
     private @Nullable Path key;
 
     @Option(
@@ -157,7 +168,8 @@ public final class Hactl implements Runnable {
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
             description =
-                    "The file with your token, readable only by you; otherwise $HA_TOKEN_FILE or 'token-file' in hactl.yaml.")
+                    "A file with your token, readable only by you (default: $HA_TOKEN_FILE, or 'token-file' in"
+                            + " hactl.yaml).")
     private @Nullable Path tokenFile;
 
     @Option(
@@ -173,14 +185,27 @@ public final class Hactl implements Runnable {
             scope = ScopeType.INHERIT,
             paramLabel = "FORMAT",
             defaultValue = "table",
-            description = "${COMPLETION-CANDIDATES} (default: ${DEFAULT-VALUE}); html is for hactl report.")
+            description = "table, json or yaml; for hactl report also html (default: ${DEFAULT-VALUE}).")
     private Output output = Output.table;
 
-    @Option(names = "--no-color", scope = ScopeType.INHERIT, description = "No colours, even on a terminal.")
+    @Option(names = "--no-color", scope = ScopeType.INHERIT, description = "Disable colours, even on a terminal.")
     private boolean noColor;
 
-    @Spec
-    private @Nullable CommandSpec spec;
+    @Option(
+            names = {"-h", "--help"},
+            scope = ScopeType.INHERIT,
+            usageHelp = true,
+            description = "Show the help of the command.")
+    private boolean help;
+
+    @Option(
+            names = {"-V", "--version"},
+            versionHelp = true,
+            description = "Show the version of hactl.")
+    private boolean version;
+
+    /** Whether a response has been printed, in which case an error is not printed as a second object. */
+    private boolean printed;
 
     Hactl(CliEnvironment context) {
         this.context = context;
@@ -193,21 +218,85 @@ public final class Hactl implements Runnable {
 
     /** Runs one command and returns its exit code. */
     static int run(CliEnvironment context, String... arguments) {
-        List<String> args = List.of(arguments);
-        List<Class<?>> requested = COMMANDS.stream()
-                .filter(type -> args.contains(commandName(type)))
-                .toList();
         Hactl hactl = new Hactl(context);
-        CommandLine commandLine = hactl.commandLine(requested.isEmpty() ? COMMANDS : requested);
-        if (!requested.isEmpty()) {
-            // The usage text and the suggestions need all commands.
-            commandLine.setParameterExceptionHandler((exception, rawArgs) ->
-                    new Hactl(context).commandLine(COMMANDS).execute(rawArgs));
+        try {
+            return hactl.execute(hactl.commandLine(List.of(arguments)::contains).parseArgs(arguments));
+        } catch (ParameterException e) {
+            return new Hactl(context).reportParserError(e, arguments);
+        } catch (CliException e) {
+            return hactl.report(e);
+        } finally {
+            context.out().flush();
+            context.err().flush();
         }
-        int code = commandLine.execute(arguments);
-        context.out().flush();
-        context.err().flush();
-        return code;
+    }
+
+    private int execute(ParseResult root) throws CliException {
+        List<String> path = new ArrayList<>();
+        ParseResult parsed = root;
+        while (parsed.hasSubcommand()) {
+            parsed = parsed.subcommand();
+            path.add(parsed.commandSpec().name());
+        }
+        if (help) {
+            context.out().print(HelpCommand.help(this, path));
+            return ExitCode.OK;
+        }
+        if (version) {
+            context.out().println(VersionCommand.clientVersion());
+            return ExitCode.OK;
+        }
+        if (!(parsed.commandSpec().userObject() instanceof HactlCommand command)) {
+            throw new CliException(ExitCode.USAGE, "missing command (see 'hactl help')");
+        }
+        if (isHtml() && !command.supportsHtml()) {
+            throw new CliException(
+                    ExitCode.USAGE, "--output: html (must be table, json or yaml: only hactl report writes HTML)");
+        }
+        return command.run();
+    }
+
+    /**
+     * Parses the arguments again, with all commands for the suggestions. This pass continues after an error, so that it
+     * finds {@code --output} wherever it stands.
+     */
+    private int reportParserError(ParameterException original, String[] arguments) {
+        CommandLine commandLine = commandLine();
+        collectErrors(commandLine);
+        List<ParameterException> errors = new ArrayList<>();
+        for (ParseResult parsed = commandLine.parseArgs(arguments); parsed != null; parsed = parsed.subcommand()) {
+            for (Exception error : parsed.errors()) {
+                if (error instanceof ParameterException parserError) {
+                    errors.add(parserError);
+                }
+            }
+        }
+        // A mistyped option is also reported as missing, and the typo is the more useful error.
+        return report(UsageErrors.of(errors.stream()
+                .filter(error -> error instanceof UnmatchedArgumentException unmatched && unmatched.isUnknownOption())
+                .findFirst()
+                .orElse(errors.isEmpty() ? original : errors.get(0))));
+    }
+
+    private static void collectErrors(CommandLine commandLine) {
+        commandLine.getCommandSpec().parser().collectErrors(true);
+        commandLine.getSubcommands().values().forEach(Hactl::collectErrors);
+    }
+
+    /** Prints the error on standard error and, for JSON or YAML output, as an object on standard output. */
+    private int report(CliException error) {
+        String message = String.valueOf(error.getMessage());
+        context.err().println("hactl: " + message);
+        try {
+            if (isMachineOutput() && !error.json().isEmpty()) {
+                print(error.json());
+            } else if (isMachineOutput() && !isHtml() && !printed) {
+                print(AdminClient.toJson(new ErrorReport(ExitCode.errorName(error.exitCode()), message)));
+            }
+        } catch (CliException e) {
+            context.err().println("hactl: " + e.getMessage());
+        }
+        return error.exitCode();
     }
 
     /** The name of a command on the command line. */
@@ -220,76 +309,23 @@ public final class Hactl implements Runnable {
 
     /** A command line parser with all commands. */
     CommandLine commandLine() {
-        return commandLine(COMMANDS);
+        return commandLine(name -> true);
     }
 
-    private CommandLine commandLine(List<Class<?>> commands) {
+    private CommandLine commandLine(Predicate<String> isNeeded) {
         CommandLine commandLine = new CommandLine(this);
-        commands.forEach(commandLine::addSubcommand);
-        commandLine.setOut(context.out());
-        commandLine.setErr(context.err());
-        commandLine.setColorScheme(CommandLine.Help.defaultColorScheme(
-                useColor(context) ? CommandLine.Help.Ansi.ON : CommandLine.Help.Ansi.OFF));
-        commandLine.setParameterExceptionHandler((exception, rawArgs) -> printUsageError(exception));
-        commandLine.setExecutionExceptionHandler((exception, failedCommand, parseResult) -> {
-            if (!(exception instanceof CliException e)) {
-                throw exception;
+        for (Category category : CATEGORIES) {
+            for (Class<?> command : category.commands()) {
+                if (isNeeded.test(commandName(command))) {
+                    commandLine.addSubcommand(command);
+                }
             }
-            if (isMachineOutput() && !e.json().isEmpty()) {
-                print(e.json());
-            }
-            context.err().println("hactl: " + e.getMessage());
-            return e.exitCode();
-        });
+        }
         return commandLine;
     }
 
-    /** Prints the error and a short usage line, so that a typo does not produce the full list of options. */
-    private int printUsageError(ParameterException exception) {
-        PrintWriter err = context.err();
-        CommandLine commandLine = exception.getCommandLine();
-        CommandSpec command = commandLine.getCommandSpec();
-        err.println(commandLine.getColorScheme().errorText(String.valueOf(exception.getMessage())));
-        boolean suggested = CommandLine.UnmatchedArgumentException.printSuggestions(exception, err);
-        if (command.subcommands().isEmpty()) {
-            err.println("Usage: " + synopsis(command) + "   (see " + command.qualifiedName() + " --help)");
-        } else if (!suggested) {
-            commandLine.usage(err);
-        }
-        return command.exitCodeOnInvalidInput();
-    }
-
-    /** A command's short usage: its required options and its positional parameters. */
-    private static String synopsis(CommandSpec command) {
-        StringBuilder synopsis = new StringBuilder(command.qualifiedName());
-        for (PositionalParamSpec arg : command.positionalParameters()) {
-            if (arg.group() == null) {
-                synopsis.append(arg.arity().min() == 0 ? " [" + arg.paramLabel() + "]" : " " + arg.paramLabel());
-            }
-        }
-        for (ArgGroupSpec arg : command.argGroups()) {
-            if (arg.multiplicity().min() > 0) {
-                synopsis.append(' ').append(arg.synopsis());
-            }
-        }
-        for (OptionSpec arg : command.options()) {
-            if (arg.group() == null && arg.required()) {
-                synopsis.append(' ').append(arg.longestName()).append(' ').append(arg.paramLabel());
-            }
-        }
-        return synopsis.toString();
-    }
-
-    @Override
-    public void run() {
-        CommandSpec commandSpec = spec;
-        if (commandSpec != null) {
-            throw new ParameterException(commandSpec.commandLine(), "missing command (see below)");
-        }
-    }
-
-    private boolean useColor(CliEnvironment environment) {
-        return environment.terminal() && !noColor && !environment.environment().containsKey("NO_COLOR");
+    private boolean useColor() {
+        return context.terminal() && !noColor && !context.environment().containsKey("NO_COLOR");
     }
 
     CliEnvironment context() {
@@ -307,6 +343,7 @@ public final class Hactl implements Runnable {
 
     /** Prints an API response in the requested format. */
     void print(String json) throws CliException {
+        printed = true;
         if (output == Output.yaml) {
             context.out().print(YamlText.of(json));
         } else {
@@ -315,15 +352,28 @@ public final class Hactl implements Runnable {
     }
 
     TablePrinter printer() {
-        return new TablePrinter(useColor(context) && !isMachineOutput());
+        return new TablePrinter(useColor() && !isMachineOutput());
     }
 
     ProblemPrinter problemPrinter() {
         return new ProblemPrinter(context.out(), printer());
     }
 
-    /** All configured clusters, regardless of {@code --cluster}. */
+    /** All configured clusters, regardless of {@code --cluster}; at least one. */
     Clusters clusters() throws CliException {
+        Clusters clusters = optionalClusters();
+        if (clusters.isEmpty()) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "no masters are configured: give --masters HOST:PORT,... (their admin addresses), set"
+                            + " HA_MASTERS, or write 'masters: [\"HOST:PORT\"]' to "
+                            + context.settingsFiles().get(0));
+        }
+        return clusters;
+    }
+
+    /** All configured clusters; may be empty. */
+    Clusters optionalClusters() throws CliException {
         String selected = cluster != null ? cluster : context.environment().getOrDefault("HA_CLUSTER", "");
         return new Clusters(
                 ClientConfig.resolve(new ClientConfig.Options(masters, ca, certificate, key, tokenFile), context),

@@ -1,8 +1,6 @@
 package org.haarbiter.cli.command;
 
 import java.io.PrintWriter;
-import java.util.List;
-import java.util.concurrent.Callable;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
@@ -10,47 +8,38 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
 import org.haarbiter.common.api.CommandResult;
 import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
 /** The base class of all commands, including those that need no masters. */
-abstract class HactlCommand implements Callable<Integer> {
+abstract class HactlCommand {
 
     @Spec
     private @Nullable CommandSpec spec;
 
-    final Hactl hactl() {
+    final CommandSpec spec() {
         CommandSpec commandSpec = spec;
         if (commandSpec == null) {
             throw new IllegalStateException("picocli has not initialized the command");
         }
-        return (Hactl) commandSpec.root().userObject();
+        return commandSpec;
     }
 
-    /** The value of the parameter or option labelled GROUP; null if none was given. */
-    final @Nullable String groupArgument() {
-        for (ArgSpec argument : spec == null ? List.<ArgSpec>of() : spec.args()) {
-            if (argument.paramLabel().equals("GROUP")
-                    && !argument.originalStringValues().isEmpty()) {
-                return argument.originalStringValues().get(0);
-            }
-        }
-        return null;
+    final Hactl hactl() {
+        return (Hactl) spec().root().userObject();
     }
 
     final PrintWriter out() {
         return hactl().context().out();
     }
 
-    static CliException htmlNotSupported() {
-        return new CliException(
-                ExitCode.USAGE, "--output: html (must be table, json or yaml: only hactl report writes HTML)");
+    /** Whether the command supports {@code -o html}. */
+    boolean supportsHtml() {
+        return false;
     }
 
     /** Runs the command, and returns the exit code. */
-    @Override
-    public abstract Integer call() throws CliException;
+    abstract int run() throws CliException;
 
     /** The masters' response to a command, accepted or rejected; {@code body} is the raw API response. */
     record CommandResponse(CommandResult result, String body) {}
@@ -59,5 +48,39 @@ abstract class HactlCommand implements Callable<Integer> {
     static CommandResponse submit(AdminClient client, AdminCommand command) throws CliException {
         AdminClient.Response response = client.post("/v1/commands", AdminCommandBinder.write(command));
         return new CommandResponse(client.read(response.body(), CommandResult.class), response.body());
+    }
+
+    /** Sends a command and prints the result; throws if it is rejected. */
+    final CommandResult submitAndPrint(AdminClient client, AdminCommand command) throws CliException {
+        CommandResponse response = submit(client, command);
+        CommandResult result = response.result();
+        if (!result.accepted()) {
+            throw new CliException(ExitCode.REJECTED, "rejected: " + result.message(), response.body());
+        }
+        if (hactl().isMachineOutput()) {
+            hactl().print(response.body());
+        } else {
+            out().println(result.message());
+        }
+        out().flush();
+        return result;
+    }
+
+    /** Returns the value of {@code --reason} without surrounding spaces; throws if it is null or blank. */
+    static String requireReason(@Nullable String reason) throws CliException {
+        if (reason == null || reason.isBlank()) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--reason: " + (reason == null ? "missing" : "empty") + " (must give a reason for the audit log)");
+        }
+        return reason.strip();
+    }
+
+    /** Throws unless the value of {@code --wait-timeout} is 1 to {@code maxSeconds}. */
+    static void checkWaitTimeout(int seconds, int maxSeconds) throws CliException {
+        if (seconds < 1 || seconds > maxSeconds) {
+            throw new CliException(
+                    ExitCode.USAGE, "--wait-timeout: " + seconds + " (must be 1 to " + maxSeconds + " seconds)");
+        }
     }
 }

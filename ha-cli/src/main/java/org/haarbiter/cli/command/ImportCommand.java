@@ -1,7 +1,5 @@
 package org.haarbiter.cli.command;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -38,16 +36,14 @@ import picocli.CommandLine.Parameters;
         subcommands = {ImportCommand.FromSentinel.class})
 final class ImportCommand extends ParentCommand {
 
-    ImportCommand() {
-        super("missing subcommand: hactl import sentinel HOST:PORT");
-    }
-
     @Command(
             name = "sentinel",
             description = {
-                "Reads the groups of a Redis Sentinel and prints their translated settings, problems and migration steps. With"
-                        + " --apply, registers them with the masters: each is adopted once the agents of all its servers report. Without it,"
-                        + " nothing is changed and no master is needed. The Sentinel is never modified."
+                "Imports the groups of a Redis Sentinel. Prints their translated settings, problems and"
+                        + " migration steps. Without --apply, nothing is changed and no master is needed. The"
+                        + " Sentinel is never modified.",
+                "With --apply, registers the groups with the masters. Each is adopted once the agents"
+                        + " of all its servers send heartbeats."
             })
     static final class FromSentinel extends HactlCommand {
         @Parameters(paramLabel = "HOST:PORT", description = "Any Sentinel; the others are discovered through it.")
@@ -89,7 +85,7 @@ final class ImportCommand extends ParentCommand {
 
         @Option(
                 names = "--site",
-                paramLabel = "NAME",
+                paramLabel = "SITE",
                 defaultValue = "main",
                 description = "With --agents: the servers' data centre (default: ${DEFAULT-VALUE}).")
         private String site = "main";
@@ -101,7 +97,7 @@ final class ImportCommand extends ParentCommand {
         private @Nullable String reason;
 
         @Override
-        public Integer call() throws CliException {
+        int run() throws CliException {
             HostPort address = sentinelAddress();
             validateOptions();
             Credentials credentials = readCredentials();
@@ -135,7 +131,7 @@ final class ImportCommand extends ParentCommand {
             }
             List<String> written = agentFiles == null ? List.of() : agentFiles.write(rejected);
             if (hactl().isMachineOutput()) {
-                hactl().print(toJson(new SentinelImport(
+                hactl().print(AdminClient.toJson(new SentinelImport(
                         result.sentinel(), timingProfile, groups, result.steps(), applied, rejected, written)));
             } else {
                 written.forEach(file -> out().println("written: " + file));
@@ -171,8 +167,8 @@ final class ImportCommand extends ParentCommand {
                 throw new CliException(
                         ExitCode.USAGE, "--site: '" + site + "' (must be letters, digits, '.', '_' or '-')");
             }
-            if (reason != null && reason.isBlank()) {
-                throw new CliException(ExitCode.USAGE, "--reason: empty (must give a reason for the audit log)");
+            if (reason != null) {
+                requireReason(reason);
             }
         }
 
@@ -270,14 +266,6 @@ final class ImportCommand extends ParentCommand {
                 if (!hactl().isMachineOutput()) {
                     out().println((accepted ? "applied: " : "rejected: " + group.name() + ": ") + message);
                 }
-            }
-        }
-
-        private static String toJson(SentinelImport result) throws CliException {
-            try {
-                return new ObjectMapper().writeValueAsString(result);
-            } catch (JsonProcessingException e) {
-                throw new CliException(ExitCode.USAGE, "cannot serialize as JSON: " + e.getOriginalMessage());
             }
         }
 

@@ -1,6 +1,7 @@
 package org.haarbiter.cli.command;
 
 import static org.haarbiter.cli.client.AdminClient.urlEncode;
+import static org.haarbiter.cli.output.TablePrinter.padRight;
 
 import java.time.Instant;
 import java.time.ZoneId;
@@ -29,11 +30,13 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "log",
         description = {
-            "Shows the audit log: each switch with its write outage, operator or rule, evidence, timed steps, and proof or data loss.",
-            "By default, lists one switch per line, newest first; --switch, --full or --limit 1 show switches in full."
+            "Shows the audit log of switches and other events. A switch has its write outage, the"
+                    + " operator or rule that started it, the state of each member, the timed steps, and whether"
+                    + " data was lost.",
+            "By default, lists one switch per line, newest first; --switch, --full or --limit 1 show"
+                    + " switches in full."
         })
 final class LogCommand extends ArbiterCommand {
-    private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss.SSS", Locale.ROOT);
     private static final int MAX_EVIDENCE_CHARS = 200;
     private static final int MAX_LIMIT = 1_000;
@@ -55,7 +58,7 @@ final class LogCommand extends ArbiterCommand {
             description = "Only the switch of this epoch, in full. Needs GROUP.")
     private long epoch;
 
-    @Option(names = "--full", description = "Every switch in full.")
+    @Option(names = "--full", description = "Show every switch in full.")
     private boolean full;
 
     @Option(
@@ -196,7 +199,7 @@ final class LogCommand extends ArbiterCommand {
     }
 
     private static String formatEvent(EventView event) {
-        return formatTime(event.timestampMillis(), DATE_TIME) + "  "
+        return TablePrinter.dateTime(event.timestampMillis()) + "  "
                 + (event.group().isEmpty() ? "the fleet" : event.group())
                 + (event.epoch() > 0 ? "@" + event.epoch() : "") + "  " + event.kind() + "  " + event.message() + "  ("
                 + event.actor() + ")";
@@ -224,7 +227,7 @@ final class LogCommand extends ArbiterCommand {
         if (log.hasMore() && limit > 1) {
             out().println("(for older entries: --limit N)");
         } else if (log.truncatedAtMillis() > 0 && !log.hasMore()) {
-            out().println("(the log was read back to " + formatTime(log.truncatedAtMillis(), DATE_TIME)
+            out().println("(the log was read back to " + TablePrinter.dateTime(log.truncatedAtMillis())
                     + ": --since DURATION reads further)");
         }
     }
@@ -241,7 +244,7 @@ final class LogCommand extends ArbiterCommand {
         for (SwitchView switchView : log.switches()) {
             List<String> outage = OutageFormat.cells(switchView.outage());
             rows.add(List.of(
-                    formatTime(switchView.startedAtMillis(), DATE_TIME),
+                    TablePrinter.dateTime(switchView.startedAtMillis()),
                     switchView.group(),
                     outage.get(0),
                     outage.get(1),
@@ -269,13 +272,13 @@ final class LogCommand extends ArbiterCommand {
                                     "TO",
                                     "OUTCOME",
                                     "DNS",
-                                    "BY"),
+                                    "ACTOR"),
                             rows));
         }
         if (!log.events().isEmpty()) {
             out().println(rows.isEmpty() ? "Events:" : "\nOther events:");
             for (EventView event : log.events()) {
-                out().println("  " + formatTime(event.timestampMillis(), DATE_TIME) + "  "
+                out().println("  " + TablePrinter.dateTime(event.timestampMillis()) + "  "
                         + (event.group().isEmpty() ? "the fleet" : event.group()) + "  " + event.kind() + "  "
                         + event.message()
                         + "  (" + event.actor() + ")");
@@ -293,21 +296,21 @@ final class LogCommand extends ArbiterCommand {
                 + (switchView.dns().equals("none") ? "" : ", DNS " + printer.state(switchView.dns())));
         OutageView outage = switchView.outage();
         if (outage != null) {
-            out().println("  Outage:  " + describe(outage, switchView.outcome()));
+            out().println("  Outage:   " + describe(outage, switchView.outcome()));
         }
-        out().println("  By:      " + switchView.origin().actor());
-        out().println("  Why:     " + switchView.origin().cause()
+        out().println("  Actor:    " + switchView.origin().actor());
+        out().println("  Reason:   " + switchView.origin().cause()
                 + (switchView.origin().trigger().isEmpty()
                         ? ""
                         : " (" + switchView.origin().trigger() + ")"));
         if (switchView.safety().dataLossAccepted()) {
-            out().println("  Loss:    " + printer.problem("an operator accepted that acknowledged writes may be lost"));
+            out().println("  Loss:     " + printer.problem("an operator accepted that acknowledged writes may be lost"));
         }
         if (!switchView.safety().proof().isEmpty()) {
-            out().println("  Proof:   " + switchView.safety().proof());
+            out().println("  Proof:    " + switchView.safety().proof());
         }
         if (!switchView.safety().targetPosition().isEmpty()) {
-            out().println("  Kept:    " + switchView.safety().targetPosition());
+            out().println("  Position: " + switchView.safety().targetPosition());
         }
         if (!switchView.evidence().isEmpty()) {
             out().println("  Observed at the start:");
@@ -318,7 +321,7 @@ final class LogCommand extends ArbiterCommand {
         out().println("  Steps:");
         for (EventView event : switchView.events()) {
             long offsetMillis = event.timestampMillis() - switchView.startedAtMillis();
-            out().println("    " + formatTime(event.timestampMillis(), TIME) + "  "
+            out().println("    " + formatTime(event.timestampMillis()) + "  "
                     + padLeft((offsetMillis < 0 ? "" : "+") + offsetMillis + " ms", 9) + "  "
                     + padRight(event.kind(), 16) + "  " + event.message()
                     + (event.actor().equals("arbiter")
@@ -336,7 +339,7 @@ final class LogCommand extends ArbiterCommand {
                 }
             });
             observations.forEach(
-                    (member, observation) -> out().println("      saw " + member + ": " + truncate(observation)));
+                    (member, observation) -> out().println("      observed " + member + ": " + truncate(observation)));
         }
         if (!switchView.phasesMillis().isEmpty()) {
             out().println("  Measured by the leader:");
@@ -353,7 +356,7 @@ final class LogCommand extends ArbiterCommand {
 
     private static String describe(OutageView outage, String outcome) {
         if (outage.totalMillis() == null) {
-            return "no writes since " + formatTime(outage.startedAtMillis(), TIME)
+            return "no writes since " + formatTime(outage.startedAtMillis())
                     + (outage.lowerBound() ? " or earlier" : "")
                     + (outcome.equals("superseded") ? "; a later switch continues this outage" : "");
         }
@@ -374,13 +377,9 @@ final class LogCommand extends ArbiterCommand {
         return " ".repeat(Math.max(0, width - text.length())) + text;
     }
 
-    private static String padRight(String text, int width) {
-        return text + " ".repeat(Math.max(0, width - text.length()));
-    }
-
-    private static String formatTime(long timestampMillis, DateTimeFormatter format) {
+    private static String formatTime(long timestampMillis) {
         return Instant.ofEpochMilli(timestampMillis)
                 .atZone(ZoneId.systemDefault())
-                .format(format);
+                .format(TIME);
     }
 }

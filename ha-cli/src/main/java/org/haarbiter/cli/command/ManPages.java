@@ -9,7 +9,6 @@ import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -72,14 +71,9 @@ public final class ManPages {
         page.append(date).append("\" \"HA Arbiter ").append(version).append("\" \"HA Arbiter\"\n");
         String[] description = spec.usageMessage().description();
         String fullDescription = String.join(" ", description);
-        page.append(".SH NAME\n").append(escape(name)).append(" \\- ").append(escape(firstSentence(fullDescription)));
-        page.append("\n.SH SYNOPSIS\n.B ").append(escape(commandPath)).append('\n');
-        List<String> synopsis = new ArrayList<>();
-        for (PositionalParamSpec parameter : spec.positionalParameters()) {
-            synopsis.add(parameter.required() ? parameter.paramLabel() : "[" + parameter.paramLabel() + "]");
-        }
-        synopsis.add(spec.subcommands().isEmpty() ? "[OPTIONS]" : "COMMAND [OPTIONS]");
-        page.append(escape(String.join(" ", synopsis)))
+        page.append(".SH NAME\n").append(escape(name)).append(" \\- ").append(escape(HelpFormatter.summary(spec)));
+        page.append("\n.SH SYNOPSIS\n")
+                .append(escape(HelpFormatter.synopsis(spec)))
                 .append("\n.SH DESCRIPTION\n")
                 .append(escape(fullDescription))
                 .append('\n');
@@ -99,10 +93,7 @@ public final class ManPages {
         }
         page.append(".SH OPTIONS\n");
         for (OptionSpec option : spec.options()) {
-            appendItem(
-                    page,
-                    String.join(", ", option.names()) + (option.arity().max() == 0 ? "" : " " + option.paramLabel()),
-                    option.description());
+            appendItem(page, HelpFormatter.term(option), option.description());
         }
         if (spec.parent() == null) {
             page.append(".SH EXIT STATUS\n");
@@ -129,12 +120,6 @@ public final class ManPages {
                 .append('\n')
                 .append(escape(String.join(" ", description)))
                 .append('\n');
-    }
-
-    private static String firstSentence(String text) {
-        int end = text.indexOf(". ");
-        String sentence = end < 0 ? text : text.substring(0, end);
-        return sentence.endsWith(".") ? sentence.substring(0, sentence.length() - 1) : sentence;
     }
 
     /**

@@ -11,12 +11,12 @@ import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.model.HostPort;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Option;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
 
 @Command(
         name = "master",
-        description = "Lists, adds and removes masters online, or transfers the leadership.",
+        description = "Lists, adds and removes masters; transfers leadership.",
         subcommands = {
             MasterCommand.ListAll.class,
             MasterCommand.Add.class,
@@ -25,11 +25,7 @@ import picocli.CommandLine.Parameters;
         })
 final class MasterCommand extends ParentCommand {
 
-    MasterCommand() {
-        super("missing subcommand: hactl master list, add, remove or transfer-leader");
-    }
-
-    @Command(name = "list", description = "Lists every voting member, as the leader sees it.")
+    @Command(name = "list", description = "Lists the masters, as the Raft leader sees them.")
     static final class ListAll extends ArbiterCommand {
         @Override
         int run(AdminClient client) throws CliException {
@@ -74,7 +70,8 @@ final class MasterCommand extends ParentCommand {
 
     @Command(
             name = "add",
-            description = "Adds a master that already runs with 'join: true' and an empty data directory.")
+            description = "Adds a master to the quorum. It must already run with 'join: true' and an empty data"
+                    + " directory.")
     static final class Add extends MutatingCommand {
         @Parameters(paramLabel = "HOST:PORT", description = "Its Raft address.")
         private String master = "";
@@ -91,23 +88,22 @@ final class MasterCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "remove", description = "Removes a master from the quorum; it may be the leader or dead.")
+    @Command(
+            name = "remove",
+            description = "Removes a master from the quorum. It may be the leader, or be down. Prompts for"
+                    + " confirmation.")
     static final class Remove extends MutatingCommand {
         @Parameters(paramLabel = "MASTER", description = "Its name or its Raft address.")
         private String master = "";
 
-        @Option(
-                names = {"-y", "--yes"},
-                description = "Do not prompt for confirmation.")
-        private boolean yes;
+        @Mixin
+        private Confirmation confirmation = new Confirmation();
 
         @Override
         int run(AdminClient client) throws CliException {
             checkReason();
             String raftAddress = resolveRaftAddress(client, master);
-            if (!yes) {
-                confirm("Without " + master + ", the quorum tolerates one failure fewer.", master);
-            }
+            confirmation.require(hactl(), "Without " + master + ", the quorum tolerates one failure fewer.", master);
             send(client, new AdminCommand.RemoveMaster(raftAddress, user(), reason()));
             if (client.isEncrypted() && !hactl().isMachineOutput()) {
                 out().println("Next: stop " + master
@@ -120,7 +116,7 @@ final class MasterCommand extends ParentCommand {
         }
     }
 
-    @Command(name = "transfer-leader", description = "Transfers the leadership to another master.")
+    @Command(name = "transfer-leader", description = "Transfers the Raft leadership to another master.")
     static final class TransferLeader extends MutatingCommand {
         @Parameters(paramLabel = "MASTER", description = "Its name or its Raft address.")
         private String master = "";

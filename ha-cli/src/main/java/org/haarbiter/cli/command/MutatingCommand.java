@@ -18,9 +18,7 @@ abstract class MutatingCommand extends ArbiterCommand {
     private String reason = "";
 
     final void checkReason() throws CliException {
-        if (reason.isBlank()) {
-            throw new CliException(ExitCode.USAGE, "--reason: empty (must give a reason for the audit log)");
-        }
+        requireReason(reason);
     }
 
     final String user() {
@@ -34,18 +32,7 @@ abstract class MutatingCommand extends ArbiterCommand {
     /** Sends the command and prints the result; throws if it is rejected. */
     final CommandResult send(AdminClient client, AdminCommand command) throws CliException {
         checkReason();
-        CommandResponse response = submit(client, command);
-        CommandResult result = response.result();
-        if (!result.accepted()) {
-            throw new CliException(ExitCode.REJECTED, "rejected: " + result.message(), response.body());
-        }
-        if (hactl().isMachineOutput()) {
-            hactl().print(response.body());
-        } else {
-            out().println(result.message());
-        }
-        out().flush();
-        return result;
+        return submitAndPrint(client, command);
     }
 
     /**

@@ -10,7 +10,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "note",
-        description = "Records the reason as a note in the audit log, for the post-mortem. It changes nothing else.")
+        description = "Adds a note about a switch to the audit log. The text of the note is given with --reason."
+                + " Nothing else is changed.")
 final class NoteCommand extends MutatingCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

@@ -1,31 +1,16 @@
 package org.haarbiter.cli.command;
 
-import org.jspecify.annotations.Nullable;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.Spec;
+import org.haarbiter.cli.CliException;
+import org.haarbiter.cli.ExitCode;
 
 /** A command that only groups subcommands. Without a subcommand, it reports a usage error. */
-abstract class ParentCommand implements Runnable {
-    private final String usageHint;
-
-    @Spec
-    private @Nullable CommandSpec spec;
-
-    /**
-     * Creates the command.
-     *
-     * @param usageHint the error message for a missing subcommand, listing the choices
-     */
-    ParentCommand(String usageHint) {
-        this.usageHint = usageHint;
-    }
+abstract class ParentCommand extends HactlCommand {
 
     @Override
-    public void run() {
-        CommandSpec commandSpec = spec;
-        if (commandSpec != null) {
-            throw new ParameterException(commandSpec.commandLine(), usageHint);
-        }
+    final int run() throws CliException {
+        throw new CliException(
+                ExitCode.USAGE,
+                "missing command after '" + spec().name() + "' (must be one of "
+                        + String.join(", ", spec().subcommands().keySet()) + ")");
     }
 }

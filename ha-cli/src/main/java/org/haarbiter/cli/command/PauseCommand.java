@@ -11,9 +11,8 @@ import picocli.CommandLine.Option;
 
 @Command(
         name = "pause",
-        description = {
-            "Pauses all automatic actions for a group, a site or the entire fleet. Commands still work. Run it again to change the reason and the end time."
-        })
+        description = "Suspends automatic failover. Pauses all automatic actions for a group, a site or all groups;"
+                + " manual commands still work. Run it again to change the reason and the end time.")
 final class PauseCommand extends MutatingCommand {
     @ArgGroup(multiplicity = "1")
     private @Nullable PauseScope scope;

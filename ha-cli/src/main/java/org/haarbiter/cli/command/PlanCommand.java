@@ -17,9 +17,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "plan",
         description = {
-            "Shows what a switch of a group would do now, without changing anything. Lists the eligible and ineligible candidates, data loss, DNS"
-                    + " changes, and the duration of earlier switches. Exits with 1 if the switch would be rejected. With -o json or"
-                    + " yaml, the plan can be saved and executed by hactl apply."
+            "Shows what a switch would do, without changing anything. Lists the eligible and ineligible"
+                    + " candidates, data loss, DNS changes, and the duration of earlier switches. Exits with 1 if"
+                    + " the switch would be rejected.",
+            "Save the output of -o yaml or json to execute the plan later, with the option --plan of"
+                    + " hactl switchover or hactl failover."
         })
 final class PlanCommand extends ArbiterCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -28,12 +30,12 @@ final class PlanCommand extends ArbiterCommand {
     @Option(
             names = "--to",
             paramLabel = "MEMBER",
-            description = "The member to promote (default: the best electable replica).")
+            description = "The member to promote (default: the best eligible replica).")
     private String to = "";
 
     @Option(
             names = "--failover",
-            description = "Plan what hactl failover would do (default: only if the primary is unhealthy).")
+            description = "Plan a failover even if the primary is healthy.")
     private boolean failover;
 
     @Override
@@ -55,10 +57,10 @@ final class PlanCommand extends ArbiterCommand {
                         + plan.primary() + (plan.to().isEmpty() ? "" : " to " + plan.to()))
                 + (plan.accepted() ? "" : ": " + printer.problem("rejected: " + plan.message())));
         if (plan.accepted()) {
-            out().println("  Lost:     " + plan.loss());
-            out().println("  Expected: " + plan.outage().description());
+            out().println("  Data loss: " + plan.loss());
+            out().println("  Outage:    " + plan.outage().description());
             for (PlanView.DnsChange name : plan.dnsChanges()) {
-                out().println("  DNS:      " + name.name() + ": " + addresses(name.before()) + " -> "
+                out().println("  DNS:       " + name.name() + ": " + addresses(name.before()) + " -> "
                         + addresses(name.after()));
             }
         }

@@ -18,22 +18,22 @@ final class PolicyOptions {
 
     @Option(
             names = "--max-lag-millis",
-            paramLabel = "MS",
-            description = "With bounded: the maximum lag of a candidate, in milliseconds; 0 for no limit.")
+            paramLabel = "MILLIS",
+            description = "With --durability bounded, the maximum lag of a candidate, in milliseconds; 0 for no limit.")
     private @Nullable Long maxLagMillis;
 
     @Option(
             names = "--max-lag-transactions",
             paramLabel = "N",
             description =
-                    "With bounded: the maximum number of transactions that a candidate may be missing; 0 for no limit.")
+                    "With --durability bounded, the maximum number of transactions that a candidate may be missing; 0 for no limit.")
     private @Nullable Long maxLagTransactions;
 
     @Option(
             names = "--on-no-sync-replica",
             paramLabel = "POLICY",
             description = {
-                "With lossless, what to do when no sync replica is left. wait: writes wait for one, unless the primary denies"
+                "With --durability lossless, what to do when no sync replica is left. wait: writes wait for one, unless the primary denies"
                         + " access to all replicas. degrade: writes continue, and no switch is automatic until a sync replica is back."
                         + " block: writes always wait."
             })

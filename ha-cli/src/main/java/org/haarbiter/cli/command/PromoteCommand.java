@@ -4,18 +4,17 @@ import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.common.api.AdminCommand;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
         name = "promote",
-        description = {
-            "Makes a member the primary: by a lossless switchover if the current primary is healthy, otherwise by a"
-                    + " failover. In a group that is not adopted, it designates the primary."
-        })
+        description = "Makes a member the primary. Performs a switchover if the current primary is healthy, otherwise"
+                + " a failover. In a group that the arbiter has not adopted yet, it designates the primary.")
 final class PromoteCommand extends GroupSwitchCommand {
 
-    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member's name.")
+    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member to promote.")
     private String member = "";
 
     @Option(
@@ -24,16 +23,14 @@ final class PromoteCommand extends GroupSwitchCommand {
                     "Proceed even if it cannot be proved that no acknowledged write is lost. Prompts for confirmation.")
     private boolean acceptDataLoss;
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not prompt for confirmation.")
-    private boolean yes;
+    @Mixin
+    private Confirmation confirmation = new Confirmation();
 
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
-        if (acceptDataLoss && !yes) {
-            confirm("--accept-data-loss: acknowledged writes may be permanently lost.", group());
+        if (acceptDataLoss) {
+            confirmation.require(hactl(), "--accept-data-loss: acknowledged writes may be permanently lost.", group());
         }
         return runSwitch(
                 client,

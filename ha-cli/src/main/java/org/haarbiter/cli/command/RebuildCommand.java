@@ -1,7 +1,5 @@
 package org.haarbiter.cli.command;
 
-import static org.haarbiter.cli.client.AdminClient.urlEncode;
-
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
@@ -10,15 +8,15 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 @Command(
         name = "rebuild",
-        description = {
-            "Replaces all data of an out-of-sync member with a clone of another member, and restarts replication. Errant transactions are first saved"
-                    + " to a file on its agent's host. Prompts for confirmation."
-        })
+        description = "Replaces a member's data with a clone of another member. Use it for a member that has diverged"
+                + " or cannot catch up. Errant transactions are first saved to a file on the member's host, and"
+                + " replication is restarted afterwards. Prompts for confirmation.")
 final class RebuildCommand extends MutatingCommand {
     private static final long POLL_MILLIS = 500;
 
@@ -34,10 +32,8 @@ final class RebuildCommand extends MutatingCommand {
             description = "The donor (default: a healthy replica, or the primary if there is none).")
     private String donor = "";
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not prompt for confirmation.")
-    private boolean yes;
+    @Mixin
+    private Confirmation confirmation = new Confirmation();
 
     @Option(
             names = "--wait",
@@ -57,13 +53,8 @@ final class RebuildCommand extends MutatingCommand {
     @Override
     int run(AdminClient client) throws CliException {
         checkReason();
-        if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 604_800) {
-            throw new CliException(
-                    ExitCode.USAGE, "--wait-timeout: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
-        }
-        if (!yes) {
-            confirm("All data of " + member + " will be replaced with the donor's.", member);
-        }
+        checkWaitTimeout(waitTimeoutSeconds, 604_800);
+        confirmation.require(hactl(), "All data of " + member + " will be replaced with the donor's.", member);
         send(client, new AdminCommand.Rebuild(group, member, donor, 0, user(), reason()));
         return wait ? awaitCompletion(client) : ExitCode.OK;
     }
@@ -72,7 +63,7 @@ final class RebuildCommand extends MutatingCommand {
         long deadline = System.nanoTime() + waitTimeoutSeconds * 1_000_000_000L;
         String lastProgress = "";
         while (true) {
-            GroupView view = client.read(client.get("/v1/groups/" + urlEncode(group)), GroupView.class);
+            GroupView view = fetchGroup(client, group);
             MemberView memberView = view.members().stream()
                     .filter(m -> m.name().equals(member))
                     .findFirst()

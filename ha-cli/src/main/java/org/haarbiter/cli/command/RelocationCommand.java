@@ -14,6 +14,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.common.api.SiteView;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -48,10 +49,8 @@ abstract class RelocationCommand extends ArbiterCommand {
             description = "The reason, recorded in the audit log. Required unless --dry-run is given.")
     private @Nullable String reason;
 
-    @Option(
-            names = {"-y", "--yes"},
-            description = "Do not prompt for confirmation.")
-    private boolean yes;
+    @Mixin
+    private Confirmation confirmation = new Confirmation();
 
     @Option(
             names = "--wait",
@@ -86,7 +85,7 @@ abstract class RelocationCommand extends ArbiterCommand {
     abstract String targetState();
 
     /** The confirmation prompt shown before the move starts. */
-    abstract String confirmationPrompt(SiteView view, long movable);
+    abstract String confirmationPrompt(long movable);
 
     final String site() {
         return site;
@@ -94,10 +93,7 @@ abstract class RelocationCommand extends ArbiterCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        if (waitTimeoutSeconds < 1 || waitTimeoutSeconds > 604_800) {
-            throw new CliException(
-                    ExitCode.USAGE, "--wait-timeout: " + waitTimeoutSeconds + " (must be 1 to 604800 seconds)");
-        }
+        checkWaitTimeout(waitTimeoutSeconds, 604_800);
         if (dryRun) {
             return show(client, path(), SiteView.class, this::print);
         }
@@ -105,25 +101,17 @@ abstract class RelocationCommand extends ArbiterCommand {
             send(client, AdminCommand.StopEvacuation::new);
             return ExitCode.OK;
         }
-        checkReason();
+        requireReason(reason);
         SiteView view = fetchSite(client);
         if (!hactl().isMachineOutput()) {
             print(view);
         }
-        if (!yes) {
-            long movable = pendingMoves(view).stream()
-                    .filter(move -> move.problem().isEmpty())
-                    .count();
-            confirm(confirmationPrompt(view, movable), site);
-        }
+        long movable = pendingMoves(view).stream()
+                .filter(move -> move.problem().isEmpty())
+                .count();
+        confirmation.require(hactl(), confirmationPrompt(movable), site);
         send(client, commandFactory());
         return wait ? awaitCompletion(client, pendingMoves(view)) : ExitCode.OK;
-    }
-
-    private void checkReason() throws CliException {
-        if (reason == null || reason.isBlank()) {
-            throw new CliException(ExitCode.USAGE, "--reason: missing (must give a reason for the audit log)");
-        }
     }
 
     private String path() {
@@ -142,21 +130,8 @@ abstract class RelocationCommand extends ArbiterCommand {
 
     /** Sends the command and prints the masters' response. */
     final void send(AdminClient client, CommandFactory factory) throws CliException {
-        checkReason();
-        String reasonText = reason == null ? "" : reason.strip();
-        CommandResponse response = submit(
-                client,
-                factory.create(new SiteSpec(site, parallel), hactl().context().user(), reasonText));
-        if (!response.result().accepted()) {
-            throw new CliException(
-                    ExitCode.REJECTED, "rejected: " + response.result().message(), response.body());
-        }
-        if (hactl().isMachineOutput()) {
-            hactl().print(response.body());
-        } else {
-            out().println(response.result().message());
-        }
-        out().flush();
+        SiteSpec target = new SiteSpec(site, parallel);
+        submitAndPrint(client, factory.create(target, hactl().context().user(), requireReason(reason)));
     }
 
     private void print(SiteView view) {

@@ -2,9 +2,6 @@ package org.haarbiter.cli.command;
 
 import static org.haarbiter.cli.client.AdminClient.urlEncode;
 
-import java.time.Instant;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -20,12 +17,9 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "report",
-        description = {
-            "Reports the write availability of groups and sites in nines, every outage, and the duration of each switch phase.",
-            "With -o html, writes a self-contained page."
-        })
+        description = "Reports write availability and outages. Lists the availability of each group and site, every"
+                + " outage, and the duration of each switch phase. With -o html, writes a self-contained page.")
 final class ReportCommand extends ArbiterCommand {
-    private static final DateTimeFormatter DATE_TIME = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
 
     /** One section of the report: a heading and a table, rendered as HTML or text. */
     private record ReportSection(String heading, List<String> columns, List<List<String>> rows) {}
@@ -42,7 +36,7 @@ final class ReportCommand extends ArbiterCommand {
 
     @Option(
             names = "--site",
-            paramLabel = "NAME",
+            paramLabel = "SITE",
             description = "Only the time in which groups had their primary at this site.")
     private @Nullable String site;
 
@@ -63,12 +57,12 @@ final class ReportCommand extends ArbiterCommand {
     }
 
     private void print(ReportView report, long requestedFromMillis) {
-        String intro = "Writes from " + formatTime(report.fromMillis()) + " to " + formatTime(report.toMillis())
+        String intro = "Writes from " + TablePrinter.dateTime(report.fromMillis()) + " to " + TablePrinter.dateTime(report.toMillis())
                 + ", based on the audit log of " + report.respondingMaster();
         // Allow a minute of slack: the master's clock may differ, and the first log entry is never exactly at the
         // requested time.
         String note = report.fromMillis() > requestedFromMillis + 60_000
-                ? "That audit log only reaches back to " + formatTime(report.fromMillis()) + "."
+                ? "That audit log only reaches back to " + TablePrinter.dateTime(report.fromMillis()) + "."
                 : "";
         List<ReportSection> sections = sections(report);
         if (hactl().isHtml()) {
@@ -95,7 +89,7 @@ final class ReportCommand extends ArbiterCommand {
         for (ReportView.Outage outage : report.outages()) {
             List<String> times = OutageFormat.cells(outage.outage());
             outages.add(List.of(
-                    formatTime(outage.outage().startedAtMillis()),
+                    TablePrinter.dateTime(outage.outage().startedAtMillis()),
                     outage.group(),
                     times.get(0) + (outage.ended() ? "" : ", ongoing"),
                     times.get(1),
@@ -132,7 +126,7 @@ final class ReportCommand extends ArbiterCommand {
                                 "KIND",
                                 "FROM",
                                 "TO",
-                                "BY",
+                                "ACTOR",
                                 "REASON"),
                         outages),
                 new ReportSection("Time by phase", List.of("PHASE", "SWITCHES", "MEDIAN", "LONGEST"), phases));
@@ -171,12 +165,6 @@ final class ReportCommand extends ArbiterCommand {
 
     private static String millis(double millis) {
         return String.format(Locale.ROOT, "%.1f ms", millis);
-    }
-
-    private static String formatTime(long timestampMillis) {
-        return Instant.ofEpochMilli(timestampMillis)
-                .atZone(ZoneId.systemDefault())
-                .format(DATE_TIME);
     }
 
     private static String renderHtml(String title, String intro, String note, List<ReportSection> sections) {

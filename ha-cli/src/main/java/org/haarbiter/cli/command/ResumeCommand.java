@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 
-@Command(name = "resume", description = "Ends a pause.")
+@Command(name = "resume", description = "Resumes automatic failover after a pause.")
 final class ResumeCommand extends MutatingCommand {
     @ArgGroup(multiplicity = "1")
     private @Nullable PauseScope scope;

@@ -18,9 +18,8 @@ import picocli.CommandLine.Command;
 
 @Command(
         name = "status",
-        description = "Shows a fleet overview: the " + StatusCommand.MAX_PROBLEMS
-                + " worst problems first, then masters and groups. With more than "
-                + StatusCommand.MAX_LISTED_GROUPS
+        description = "Shows the problems, the masters and the groups. Lists the " + StatusCommand.MAX_PROBLEMS
+                + " worst problems; hactl check lists all. With more than " + StatusCommand.MAX_LISTED_GROUPS
                 + " groups, healthy ones are only counted; hactl group list shows all.")
 final class StatusCommand extends ArbiterCommand {
     /**
@@ -71,7 +70,7 @@ final class StatusCommand extends ArbiterCommand {
         hactl.problemPrinter().print(problems(status), MAX_PROBLEMS);
         out.println("Arbiter " + status.cluster() + ": "
                 + (status.leader().isEmpty() ? "no leader" : "leader " + status.leader()) + ", term " + status.term()
-                + ", log index " + status.appliedIndex() + " (answered by " + status.respondingMaster() + ")");
+                + ", log index " + status.appliedIndex() + " (reported by " + status.respondingMaster() + ")");
         out.println();
         List<List<String>> masters = new ArrayList<>();
         for (MasterView master : status.masters()) {

@@ -13,11 +13,10 @@ import picocli.CommandLine.Option;
 
 @Command(
         name = "switchover",
-        description = {
-            "Moves the primary of a healthy group without data loss. The candidate catches up while the primary stays writable;"
-                    + " then the primary is fenced, and the candidate becomes writable once it has applied everything. If it does not catch up"
-                    + " in time, the old primary continues."
-        })
+        description = "Moves the primary role to a replica without data loss. The primary must be healthy, and stays"
+                + " writable while the candidate catches up. Then the primary is fenced, and the candidate becomes"
+                + " writable once it has applied everything. If it does not catch up in time, the switchover is"
+                + " aborted and the old primary is writable again.")
 final class SwitchoverCommand extends SwitchToCommand {
     @ArgGroup
     private @Nullable ScheduleOptions schedule;
@@ -28,7 +27,8 @@ final class SwitchoverCommand extends SwitchToCommand {
                 required = true,
                 paramLabel = "TIME",
                 description = {
-                    "Schedule the switchover, even across leader changes: 03:30, or 2026-12-24T03:30. Replaces an earlier schedule; hactl status shows it."
+                    "Schedule the switchover for a local time, such as 03:30 or 2026-12-24T03:30. Replaces an earlier"
+                            + " schedule; hactl status shows it."
                 })
         private @Nullable String at;
 
@@ -40,6 +40,7 @@ final class SwitchoverCommand extends SwitchToCommand {
     int run(AdminClient client) throws CliException {
         String candidate = candidate();
         ScheduleOptions options = schedule;
+        rejectWithPlan(options != null, "--at or --cancel");
         if (options != null && options.cancel) {
             send(client, new AdminCommand.CancelSwitchover(group(), user(), reason()));
             return ExitCode.OK;
@@ -50,10 +51,6 @@ final class SwitchoverCommand extends SwitchToCommand {
             send(client, new AdminCommand.Switchover(group(), candidate, 0, timestampMillis, user(), reason()));
             return ExitCode.OK;
         }
-        return runSwitch(
-                client,
-                candidate,
-                new AdminCommand.Switchover(group(), candidate, 0, 0, user(), reason()),
-                (before, primary) -> candidate.isEmpty() ? !primary.equals(before) : primary.equals(candidate));
+        return runSwitch(client, new AdminCommand.Switchover(group(), candidate, expectedEpoch(), 0, user(), reason()));
     }
 }

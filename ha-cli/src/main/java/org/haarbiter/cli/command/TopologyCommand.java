@@ -10,12 +10,13 @@ import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.cli.output.TablePrinter;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
 @Command(
         name = "topology",
-        description = "Shows a group's replication tree, followed by the members that replicate from no other member.")
+        description = "Shows a group's replication tree. Members that are not in the primary's tree are listed last.")
 final class TopologyCommand extends ArbiterCommand {
     private static final String INDENT = "  ";
 
@@ -90,7 +91,7 @@ final class TopologyCommand extends ArbiterCommand {
                 : member.replication().applying() ? "not receiving, applying" : "stopped";
     }
 
-    private static @org.jspecify.annotations.Nullable MemberView sourceOf(GroupView view, MemberView member) {
+    private static @Nullable MemberView sourceOf(GroupView view, MemberView member) {
         return view.members().stream()
                 .filter(other -> !member.replication().source().isEmpty()
                         && !other.name().equals(member.name())

@@ -15,16 +15,11 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "traffic-class",
-        description = {
-            "Manages traffic classes. A class gives some clients of a group their own DNS name, with a rule for which members it resolves to. hactl"
-                    + " group show lists a group's classes."
-        },
+        description = "Manages extra DNS names for classes of clients. A traffic class, such as reporting, has its"
+                + " own DNS name that resolves to selected members of a group. hactl group show lists a group's"
+                + " classes.",
         subcommands = {TrafficClassCommand.Set.class, TrafficClassCommand.Remove.class})
 final class TrafficClassCommand extends ParentCommand {
-
-    TrafficClassCommand() {
-        super("missing subcommand: hactl traffic-class set GROUP NAME, or hactl traffic-class remove GROUP NAME");
-    }
 
     private static final String NAME = "The class name, which is also its DNS name relative to the zone.";
 
@@ -44,17 +39,16 @@ final class TrafficClassCommand extends ParentCommand {
                 paramLabel = "MEMBER,...",
                 split = ",",
                 description = {
-                    "The name resolves to the healthy members in this list. They are removed from the group's read name."
+                    "The name resolves to the healthy members in this list. They are removed from the group's DNS name"
+                            + " for readers."
                 })
         private @Nullable List<String> pins;
     }
 
     @Command(
             name = "set",
-            description = {
-                "Sets which members the name of a traffic class resolves to. A pinned member can still be promoted, unless its"
-                        + " agent's settings have electable: false."
-            })
+            description = "Creates or changes a traffic class. A pinned member can still be promoted, unless its"
+                    + " agent's settings have 'electable: false'.")
     static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
         private String group = "";

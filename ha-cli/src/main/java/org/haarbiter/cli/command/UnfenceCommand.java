@@ -9,8 +9,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "unfence",
-        description = "Returns a member to service after hactl fence. It replicates from the primary as soon as it"
-                + " is known to have no errant transactions.")
+        description = "Returns a fenced member to service. It replicates from the primary as soon as it is known to"
+                + " have no errant transactions.")
 final class UnfenceCommand extends MutatingCommand {
     @Parameters(index = "0", paramLabel = "GROUP", description = "The group's name.")
     private String group = "";

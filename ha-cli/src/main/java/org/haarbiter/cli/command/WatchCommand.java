@@ -18,14 +18,13 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "watch",
-        description = {
-            "Repeats hactl status, or hactl group show GROUP, until interrupted, even while no master can be"
-                    + " reached. On a terminal, each refresh replaces the previous one."
-        })
+        description = "Refreshes the status of all groups, or of one. Repeats hactl status or hactl group show until"
+                + " interrupted, even while no master can be reached. On a terminal, each refresh replaces the"
+                + " previous one.")
 final class WatchCommand extends ArbiterCommand {
     private static final String CLEAR_SCREEN = "\u001b[H\u001b[2J";
 
-    @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Only this group, in full.")
+    @Parameters(paramLabel = "GROUP", arity = "0..1", description = "Show only this group, in detail.")
     private @Nullable String group;
 
     @Option(

@@ -1,6 +1,7 @@
 package org.haarbiter.cli.command;
 
 import static org.haarbiter.cli.client.AdminClient.urlEncode;
+import static org.haarbiter.cli.output.TablePrinter.padRight;
 
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.client.AdminClient;
@@ -11,7 +12,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "why", description = "Explains what the arbiter is doing for a group, and what blocks it.")
+@Command(
+        name = "why",
+        description = "Explains why a group is or is not failing over. Shows the group's problems, its guarantees,"
+                + " and the result of each failover rule.")
 final class WhyCommand extends ArbiterCommand {
     @Parameters(paramLabel = "GROUP", description = "The group's name.")
     private String group = "";
@@ -60,15 +64,11 @@ final class WhyCommand extends ArbiterCommand {
                 + ", in evaluation order; evaluation stops at the first rule that fires or blocks");
         int width = view.rules().stream().mapToInt(r -> r.rule().length()).max().orElse(0);
         for (WhyView.RuleView rule : view.rules()) {
-            out().println("  " + pad(rule.rule(), width) + "  " + printer.state(pad(rule.outcome(), 9)) + "  "
+            out().println("  " + padRight(rule.rule(), width) + "  " + printer.state(padRight(rule.outcome(), 9)) + "  "
                     + rule.message());
             if (rules) {
-                out().println("  " + pad("", width) + "  " + rule.description());
+                out().println("  " + padRight("", width) + "  " + rule.description());
             }
         }
-    }
-
-    private static String pad(String text, int width) {
-        return text + " ".repeat(Math.max(0, width - text.length()));
     }
 }

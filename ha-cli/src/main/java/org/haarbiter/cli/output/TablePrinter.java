@@ -5,6 +5,9 @@ import com.github.freva.asciitable.Column;
 import com.github.freva.asciitable.HorizontalAlign;
 import com.github.freva.asciitable.OverflowBehaviour;
 import com.github.freva.asciitable.Styler;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -40,10 +43,12 @@ public record TablePrinter(boolean colored) {
         };
     }
 
+    /** Colours a message as a warning. */
     public String problem(String message) {
         return colorize(YELLOW, message);
     }
 
+    /** Emphasizes a heading. */
     public String bold(String text) {
         return colorize("1", text);
     }
@@ -100,6 +105,20 @@ public record TablePrinter(boolean colored) {
         return millis < 7_200_000 ? millis / 60_000 + " min" : millis / 3_600_000 + " h";
     }
 
+    /** Formats a Unix timestamp to the second, in the local time zone. */
+    public static String dateTime(long timestampMillis) {
+        // Not a constant, because most commands print no time and would pay for loading the formatter.
+        return Instant.ofEpochMilli(timestampMillis)
+                .atZone(ZoneId.systemDefault())
+                .format(DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT));
+    }
+
+    /** Appends spaces until the text has at least this width. */
+    public static String padRight(String text, int width) {
+        return text + " ".repeat(Math.max(0, width - text.length()));
+    }
+
+    /** The text, or a dash if it is empty. */
     public static String orDash(String text) {
         return text.isEmpty() ? "-" : text;
     }

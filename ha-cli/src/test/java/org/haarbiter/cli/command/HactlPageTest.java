@@ -41,19 +41,19 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
 /**
- * The marked parts of the page of commands are printed from the commands themselves; -Ddocs.rewrite=true writes them anew. What
- * stands between them is written by hand.
+ * Checks that the marked sections of the hactl reference match the command definitions; -Ddocs.rewrite=true regenerates
+ * them. The text between them is maintained manually.
  */
 class HactlPageTest {
     private static final Path PAGE = Path.of("..", "docs", "reference/hactl.md");
     private static final Path README = Path.of("..", "README.md");
 
-    /** A command as the text names it, with the word after it. */
+    /** A command in a code span, and the word that follows it. */
     private static final Pattern COMMAND_MENTION =
             Pattern.compile("`hactl (?:-o json )?([a-z][a-z-]*)(?: ([^ `]+))?[^`]*`");
 
     private static final Pattern GENERATED_SECTION =
-            Pattern.compile("(<!-- from the program: ([a-z -]+) -->\n)(.*?)(<!-- by hand -->\n)", Pattern.DOTALL);
+            Pattern.compile("(<!-- generated: ([a-z -]+) -->\n)(.*?)(<!-- end of generated section -->\n)", Pattern.DOTALL);
 
     @Test
     void referenceMatchesCommands() throws IOException {
@@ -70,12 +70,12 @@ class HactlPageTest {
         Map<String, String> found = new LinkedHashMap<>();
         for (MatchResult section :
                 GENERATED_SECTION.matcher(Files.readString(PAGE)).results().toList()) {
-            assertThat(found).as("parts that the page has twice").doesNotContainKey(section.group(2));
+            assertThat(found).as("duplicate sections").doesNotContainKey(section.group(2));
             found.put(section.group(2), section.group(3));
         }
         assertThat(found.keySet()).containsExactlyElementsOf(sections.keySet());
         sections.forEach((name, text) -> assertThat(found.get(name))
-                .as("part '%s' of docs/reference/hactl.md (-Ddocs.rewrite=true regenerates it)", name)
+                .as("section '%s' of docs/reference/hactl.md (-Ddocs.rewrite=true regenerates it)", name)
                 .isEqualTo(text));
     }
 
@@ -120,7 +120,7 @@ class HactlPageTest {
 
     @Test
     void commandNamesMatchClassNames() {
-        // Or else the command line doesn't find it, and is as slow as with all of them.
+        // Hactl derives the name from the class to decide which commands to load.
         root().subcommands()
                 .forEach((name, command) -> assertThat(Hactl.commandName(
                                 command.getCommandSpec().userObject().getClass()))
@@ -131,7 +131,7 @@ class HactlPageTest {
         CliEnvironment environment = new CliEnvironment(
                 Map.of(),
                 List.of(),
-                "nobody@nowhere",
+                "alice@desk",
                 false,
                 new BufferedReader(Reader.nullReader()),
                 new PrintWriter(Writer.nullWriter()),
@@ -139,7 +139,7 @@ class HactlPageTest {
         return new Hactl(environment).commandLine().getCommandSpec();
     }
 
-    /** Those that can be run, by their words, in the order of the help. */
+    /** The runnable commands by path, in help order. */
     private static Map<String, CommandSpec> commands(CommandSpec root) {
         Map<String, CommandSpec> commands = new LinkedHashMap<>();
         collect(root, "", commands);
@@ -157,10 +157,10 @@ class HactlPageTest {
 
     private static Map<String, String> generateSections(CommandSpec root) {
         Map<String, String> sections = new LinkedHashMap<>();
-        StringBuilder common = new StringBuilder(tableHeader("option of every command"));
+        StringBuilder common = new StringBuilder(tableHeader("Option"));
         root.options().forEach(option -> common.append(row(option)));
         sections.put("common options", common.toString());
-        StringBuilder codes = new StringBuilder(tableHeader("exit code"));
+        StringBuilder codes = new StringBuilder(tableHeader("Exit code"));
         root.usageMessage()
                 .exitCodeList()
                 .forEach((code, description) -> codes.append("| ")
@@ -175,22 +175,20 @@ class HactlPageTest {
     }
 
     private static String tableHeader(String first) {
-        return "\n| " + first + " | meaning |\n| --- | --- |\n";
+        return "\n| " + first + " | Description |\n| --- | --- |\n";
     }
 
     private static String command(CommandSpec spec) {
         StringBuilder text = new StringBuilder("\n");
-        text.append(String.join(" ", spec.usageMessage().description())).append('\n');
-        // Options that every command has stand once, above.
-        List<OptionSpec> ownOptions = spec.options().stream()
-                .filter(o -> !o.inherited() && !isStandard(o))
-                .toList();
+        text.append("    ").append(HelpFormatter.synopsis(spec)).append("\n\n");
+        text.append(String.join("\n\n", spec.usageMessage().description())).append('\n');
+        List<OptionSpec> ownOptions = HelpFormatter.ownOptions(spec);
         if (!ownOptions.isEmpty() || !spec.positionalParameters().isEmpty()) {
-            text.append(tableHeader("argument"));
+            text.append(tableHeader("Argument"));
             for (PositionalParamSpec parameter : spec.positionalParameters()) {
                 text.append("| `")
                         .append(parameter.paramLabel())
-                        .append(parameter.required() || parameter.group() != null ? "` | " : "` (may be left out) | ")
+                        .append(parameter.required() || parameter.group() != null ? "` | " : "` (optional) | ")
                         .append(describe(parameter))
                         .append(" |\n");
             }
@@ -199,18 +197,8 @@ class HactlPageTest {
         return text.toString();
     }
 
-    private static boolean isStandard(OptionSpec option) {
-        return option.usageHelp() || option.versionHelp();
-    }
-
     private static String row(OptionSpec option) {
-        String value = option.arity().max() == 0 ? "" : " " + option.paramLabel();
-        String negated = option.negatable() ? ", `--no-" + option.longestName().substring(2) + "`" : "";
-        return "| "
-                + Arrays.stream(option.names())
-                        .map(name -> "`" + name + value + "`")
-                        .collect(Collectors.joining(", "))
-                + negated
+        return "| `" + HelpFormatter.term(option) + "`"
                 + (option.required() && option.group() == null ? " (required)" : "")
                 + " | " + describe(option) + " |\n";
     }
@@ -223,8 +211,8 @@ class HactlPageTest {
                                 + argument.group().args().stream()
                                         .map(a -> a instanceof OptionSpec o ? o.longestName() : a.paramLabel())
                                         .map(name -> "`" + name + "`")
-                                        .collect(Collectors.joining(" and "))
-                                + " is given."
+                                        .collect(Collectors.joining(", "))
+                                + " is required."
                         : "";
         return (text + alternative).replace("|", "\\|");
     }
@@ -245,8 +233,10 @@ class HactlPageTest {
         responses.put("hactl -o json report", ReportView.class);
         responses.put("hactl -o json master list", MastersView.class);
         responses.put("hactl -o json import sentinel HOST:PORT", SentinelImport.class);
-        responses.put("an accepted or refused act", CommandResult.class);
-        StringBuilder text = new StringBuilder("\n| command | members of the answer |\n| --- | --- |\n");
+        responses.put("hactl -o json version", VersionCommand.Report.class);
+        responses.put("an error", Hactl.ErrorReport.class);
+        responses.put("a command that changes state, accepted or rejected", CommandResult.class);
+        StringBuilder text = new StringBuilder("\n| Command | Fields |\n| --- | --- |\n");
         responses.forEach(
                 (command, type) -> text.append(command.startsWith("hactl") ? "| `" + command + "`" : "| " + command)
                         .append(" | ")
@@ -255,7 +245,7 @@ class HactlPageTest {
         return text.toString();
     }
 
-    /** The members of a record's JSON. */
+    /** The JSON fields of a record. */
     private static Stream<String> fields(Class<?> type) {
         return Arrays.stream(type.getRecordComponents()).map(RecordComponent::getName);
     }

@@ -32,6 +32,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.os.BuildVersion;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -405,7 +406,7 @@ class HactlTest {
         arbiter.server("orders/db-1").watchdog = new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_000);
         arbiter.server("orders/db-2").watchdog = new WatchdogStatus(WatchdogStatus.Kind.ALWAYS, 1_500);
         assertThat(hactl("group", "show", "orders").out())
-                .contains("Agent lost:      " + sealed)
+                .contains("On agent loss:   " + sealed)
                 .contains("the service manager fences it within 2000 ms of its agent's last watchdog ping, before its"
                         + " lease expires; protection is weaker on db-3, which may be promoted");
         arbiter.server("orders/db-1").watchdog = new WatchdogStatus(WatchdogStatus.Kind.STOP_HOOK, 0);
@@ -438,10 +439,10 @@ class HactlTest {
         assertThat(log.out())
                 .contains("Group orders, epoch 2: failover from db-1 to db-2: completed")
                 .contains("DNS pending")
-                .contains("By:      rule PRIMARY_DEAD")
-                .contains("Why:     the process of db-1 has exited: exited on signal 9 (PRIMARY_DEAD)")
-                .contains("Proof:   lossless: 2 of 2 replicas are sealed")
-                .contains("Kept:    3e11fa47-71ca-11e1-9e33-c80aa9429562:1-100")
+                .contains("Actor:    rule PRIMARY_DEAD")
+                .contains("Reason:   the process of db-1 has exited: exited on signal 9 (PRIMARY_DEAD)")
+                .contains("Proof:    lossless: 2 of 2 replicas are sealed")
+                .contains("Position: 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-100")
                 .contains("db-1: dead (exited on signal 9), last seen")
                 .containsPattern("\\+\\d+ ms +candidate-selected +db-2: lossless")
                 .containsPattern("promoted +\\d+\\.\\d ms");
@@ -479,8 +480,8 @@ class HactlTest {
         assertThat(plan.out())
                 .contains(
                         "Group orders, epoch 1: switchover from db-1 to db-3\n",
-                        "Lost:     nothing: db-3 becomes writable only after it has applied everything from db-1",
-                        "Expected: unknown",
+                        "Data loss: nothing: db-3 becomes writable only after it has applied everything from db-1",
+                        "Outage:    unknown",
                         "orders-rw: 127.0.1.1 -> 127.0.1.3")
                 .containsPattern("db-3 +north +127.0.1.3:3306 +yes +0 +-")
                 .containsPattern("db-2 +north +127.0.1.2:3306 +no +0 +db-2 cannot be promoted: it is hung");
@@ -493,15 +494,21 @@ class HactlTest {
         Path saved = directory.resolve("plan.yaml");
         Files.writeString(
                 saved, hactl("plan", "orders", "--to", "db-3", "-o", "yaml").out());
-        HactlResult applied = hactl("apply", saved.toString(), REASON);
+        assertThat(hactl("switchover", "--plan", saved.toString(), "--at", "03:30", REASON)
+                        .err())
+                .contains("--plan cannot be combined with --at");
+        assertThat(hactl("switchover", "orders", "--plan", saved.toString(), REASON)
+                        .err())
+                .contains("--plan cannot be combined with GROUP");
+        HactlResult applied = hactl("switchover", "--plan", saved.toString(), REASON);
         assertThat(applied.code()).as(applied.err()).isZero();
         assertThat(applied.out()).contains("db-3 is writable at epoch 2");
 
-        HactlResult stale = hactl("apply", saved.toString(), REASON);
+        HactlResult stale = hactl("switchover", "--plan", saved.toString(), REASON);
         assertThat(stale.code()).isEqualTo(1);
         assertThat(stale.err())
                 .contains("the plan was made at epoch 1, but group 'orders' is at epoch 2 with primary db-3");
-        assertThat(hactl("plan", "orders").out()).containsPattern("Expected: \\d+ ms without writes, the median of 1");
+        assertThat(hactl("plan", "orders").out()).containsPattern("Outage: +\\d+ ms without writes, the median of 1");
     }
 
     @Test
@@ -511,13 +518,20 @@ class HactlTest {
                 saved, hactl("plan", "orders", "--failover", "-o", "json").out());
         assertThat(hactl("plan", "orders", "--failover").out())
                 .contains("failover from db-1 to db-2", "nothing that was acknowledged");
+        assertThat(hactl("switchover", "--plan", saved.toString(), REASON).err())
+                .contains("the plan is for a failover (must be for a switchover");
+        assertThat(hactl("failover", "--plan", saved.toString(), REASON).err())
+                .contains("The primary of orders will be fenced", "add --yes");
+        assertThat(hactl("failover", "--plan", saved.toString(), "--accept-data-loss", REASON)
+                        .err())
+                .contains("--plan cannot be combined with --accept-data-loss");
         arbiter.server("orders/db-2").state = ServerState.HUNG;
-        HactlResult ineligible = hactl("apply", saved.toString(), REASON);
+        HactlResult ineligible = hactl("failover", "--plan", saved.toString(), "--yes", REASON);
         assertThat(ineligible.code()).isEqualTo(1);
         assertThat(ineligible.err()).contains("db-2 cannot be promoted: it is hung");
 
         Files.writeString(saved, "kind: switchover\n");
-        assertThat(hactl("apply", saved.toString(), REASON).err())
+        assertThat(hactl("switchover", "--plan", saved.toString(), REASON).err())
                 .contains("to: missing (must be a plan written by hactl plan");
         assertThat(hactl("plan", "nothing").code()).isEqualTo(5);
     }
@@ -586,7 +600,7 @@ class HactlTest {
                 .contains("all DNS servers are updated")
                 .contains("it has all transactions of the drained primary db-1");
         assertThat(hactl("log", "orders", "--switch", "2").out())
-                .contains("By:      alice@desk")
+                .contains("Actor:    alice@desk")
                 .contains("planned work");
         assertThat(hactl("log").out()).containsPattern("orders +([\\d.]+ m?s) +- +\\1 +2 +\\S+ +db-1 +db-3 +completed");
     }
@@ -805,7 +819,7 @@ class HactlTest {
         assertThat(diff.code()).isEqualTo(1);
         assertThat(diff.out()).isEqualTo("orders  127.0.0.53:53  unreachable: it doesn't answer\n");
         assertThat(hactl("dns", "diff", "nobody").err()).contains("no group 'nobody' (known: orders)");
-        assertThat(hactl("dns", "repair", "--wait", "1", REASON).code()).isEqualTo(6);
+        assertThat(hactl("dns", "repair", "--wait-timeout", "1", REASON).code()).isEqualTo(6);
     }
 
     @Test
@@ -1095,13 +1109,18 @@ class HactlTest {
     }
 
     @Test
-    void printsHelpVersionAndCompletion() {
-        assertThat(hactl("--help").out())
-                .contains("Exit codes:")
-                .contains("3   no master can be reached")
-                .contains("7   not allowed");
-        assertThat(hactl("--version").out()).matches("hactl \\d+\\.\\d+\\.\\d+\\S*\\s+");
-        assertThat(hactl("completion").out()).contains("complete").contains("transfer-leader");
+    void versionListsEachConfiguredMaster() throws IOException {
+        String unreachable = "127.0.0.1:" + freePort();
+        HactlResult result = hactl("version", "--masters", arbiter.address() + "," + unreachable);
+
+        assertThat(result.code()).as(result.err()).isZero();
+        assertThat(result.out().lines().map(line -> line.replaceAll(" +", " ")))
+                .startsWith("hactl " + BuildVersion.VERSION)
+                .contains(
+                        "m1 " + arbiter.address() + " " + BuildVersion.VERSION,
+                        "- " + unreachable + " unknown: unreachable");
+        assertThat(hactl("version", "-o", "json").json().at("/masters/0/version").asText())
+                .isEqualTo(BuildVersion.VERSION);
     }
 
     @Test

@@ -8,6 +8,7 @@ import org.haarbiter.common.model.Problem;
  *
  * @param cluster the arbiter cluster ID
  * @param respondingMaster the master that responded
+ * @param version the HA Arbiter version of the responding master
  * @param leader the leader's name; empty while there is none
  * @param term the Raft term
  * @param appliedIndex the last log index applied by the responding master
@@ -18,6 +19,7 @@ import org.haarbiter.common.model.Problem;
 public record MastersView(
         String cluster,
         String respondingMaster,
+        String version,
         String leader,
         long term,
         long appliedIndex,

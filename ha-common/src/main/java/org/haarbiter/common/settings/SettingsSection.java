@@ -364,32 +364,8 @@ public final class SettingsSection {
     }
 
     private String suggestion(String key) {
-        String nearest = null;
-        int minDistance = 1 + Math.max(2, key.length() / 3);
-        for (String candidate : knownKeys) {
-            int distance = distance(key, candidate);
-            if (distance < minDistance) {
-                minDistance = distance;
-                nearest = candidate;
-            }
-        }
+        String nearest = TypoSuggester.nearest(key, knownKeys);
         return nearest != null ? "did you mean " + nearest + "?" : "valid keys: " + String.join(", ", knownKeys);
-    }
-
-    /** The Levenshtein distance. */
-    private static int distance(String left, String right) {
-        int[] row = new int[right.length() + 1];
-        Arrays.setAll(row, i -> i);
-        for (int i = 1; i <= left.length(); i++) {
-            int diagonal = row[0];
-            row[0] = i;
-            for (int j = 1; j <= right.length(); j++) {
-                int substitution = diagonal + (left.charAt(i - 1) == right.charAt(j - 1) ? 0 : 1);
-                diagonal = row[j];
-                row[j] = Math.min(substitution, 1 + Math.min(row[j], row[j - 1]));
-            }
-        }
-        return row[right.length()];
     }
 
     private static String describe(Node node) {

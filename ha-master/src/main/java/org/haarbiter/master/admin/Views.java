@@ -27,6 +27,7 @@ import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.master.core.Arbiter;
@@ -204,6 +205,7 @@ public final class Views {
         return new MastersView(
                 masterInfo.cluster(),
                 masterInfo.name(),
+                BuildVersion.VERSION,
                 masterInfo.leader(),
                 masterInfo.term(),
                 masterInfo.appliedIndex(),

@@ -153,10 +153,10 @@ class OperationsIT {
                 other,
                 reason);
         assertError(cluster, 3, "no master can be reached: 127.0.0.1:17397", "--masters", deadMasters, "status");
-        assertUsageError(cluster, "--reason", "promote", GROUP, other);
-        assertUsageError(cluster, "--reason", "pause", GROUP);
-        assertUsageError(cluster, "--force", "promote", GROUP, other, reason, "--force");
-        assertUsageError(cluster, "nonsense", "nonsense");
+        assertError(cluster, 2, "--reason", "promote", GROUP, other);
+        assertError(cluster, 2, "--reason", "pause", GROUP);
+        assertError(cluster, 2, "--force", "promote", GROUP, other, reason, "--force");
+        assertError(cluster, 2, "nonsense", "nonsense");
         assertThat(epoch(cluster)).isEqualTo(epoch);
         assertThat(cluster.awaitSteady(TIMEOUT)).isSameAs(primary);
         assertThat(cluster.api().switches(GROUP))
@@ -174,16 +174,6 @@ class OperationsIT {
                 .asString()
                 .startsWith("hactl: ")
                 .contains(fragment);
-        assertThat(result.out()).isEmpty();
-    }
-
-    /** A wrong command line: the first line says what is wrong, the usage or a guess at what was meant follows. */
-    private static void assertUsageError(TestCluster cluster, String fragment, String... arguments) throws Exception {
-        CommandOutput result = hactl(cluster, arguments);
-        assertThat(result.exitCode()).as("%s: %s", List.of(arguments), result).isEqualTo(2);
-        assertThat(result.err().lines().findFirst())
-                .hasValueSatisfying(line -> assertThat(line).contains(fragment));
-        assertThat(result.err()).containsAnyOf("Usage: hactl", "Did you mean: hactl");
         assertThat(result.out()).isEmpty();
     }
 
@@ -214,9 +204,9 @@ class OperationsIT {
         Path planFile = workDir.resolve("plan.yaml");
         Files.writeString(planFile, hactlOk(cluster, "plan", GROUP, "-o", "yaml"));
         String before = recover(cluster).primary();
-        assertThat(hactlOk(cluster, "apply", planFile.toString(), REASON)).contains("is writable at epoch");
+        assertThat(hactlOk(cluster, "switchover", "--plan", planFile.toString(), REASON)).contains("is writable at epoch");
         assertThat(recover(cluster).primary()).isNotEqualTo(before);
-        assertRejected(cluster, "the plan was made at epoch", "apply", planFile.toString(), REASON);
+        assertRejected(cluster, "the plan was made at epoch", "switchover", "--plan", planFile.toString(), REASON);
     }
 
     @Test
@@ -758,8 +748,8 @@ class OperationsIT {
                 .as("hactl log after %s", operation)
                 .contains(
                         "from " + oldPrimary.name() + " to " + newPrimary.name() + ": completed",
-                        "By:      " + OPERATOR + "@",
-                        "Why:     " + reason);
+                        "Actor:    " + OPERATOR + "@",
+                        "Reason:   " + reason);
         CommandOutput summary = hactl(cluster, "log", GROUP);
         assertThat(summary.out().lines().filter(line -> line.contains(OPERATOR + "@")))
                 .anySatisfy(line -> assertThat(line).contains(oldPrimary.name(), newPrimary.name(), "completed"));
