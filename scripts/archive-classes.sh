@@ -9,46 +9,46 @@ scripts=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" && pwd)
 . "$scripts/launch.sh"
 work=$(mktemp -d)
 masters=()
-end() {
+clean_up() {
   [ "${#masters[@]}" -eq 0 ] || kill "${masters[@]}" 2>/dev/null || true
   wait
   rm -rf "$work"
 }
-trap end EXIT
+trap clean_up EXIT
 
 has() { [ -f "$home/$1.jar" ] || [ -d "$home/$1/target/lib" ]; }
 
-# rehearse MODULE PROGRAM ARGUMENTS...: creates the archive of a program that runs its startup code alone and exits.
-rehearse() {
+# train MODULE PROGRAM ARGUMENTS...: creates the archive of a program that runs its startup code alone and exits.
+train() {
   local jar libraries archive
   find_program "$1"
   rm -f "$archive"
   if ! HA_ARBITER_ARCHIVE_TO=$archive timeout 60 "$scripts/$2" "${@:3}" >"$work/log" 2>&1; then
-    echo "archive-classes.sh: no archive for $2, which starts slower:" >&2
+    echo "archive-classes.sh: could not create the CDS archive of $2, which will start more slowly:" >&2
     tail -n 3 "$work/log" >&2
   fi
 }
 
 if [ $# -eq 0 ]; then
-  ! has ha-cli || rehearse ha-cli hactl
+  ! has ha-cli || train ha-cli hactl
   mkdir "$work/agent"
-  ! has ha-agent || rehearse ha-agent ha-agent "$work/agent"
+  ! has ha-agent || train ha-agent ha-agent "$work/agent"
   has ha-master || exit 0
 fi
 find_program ha-master
 archive=${1:-$archive}
-limit_seconds=60
+timeout_seconds=60
 
-# Other users of this host reach loopback. Without TLS one of them could pose as a master, or give commands.
+# Other users of this host can connect to loopback. Without TLS, they could impersonate a master or send commands.
 certs=$work/certs
-for what in ca "master m1 127.0.0.1" "master m2 127.0.0.1" "master m3 127.0.0.1" "person viewer"; do
+for what in ca "master m1 127.0.0.1" "master m2 127.0.0.1" "master m3 127.0.0.1" "user viewer"; do
   # shellcheck disable=SC2086
   "$scripts/make-certs.sh" --dir "$certs" --days 1 --cluster archive-of-classes $what >/dev/null
 done
 
 # await PATTERN FILE...: returns 0 once a file contains PATTERN, 1 if a master exits first or on timeout.
 await() {
-  local pattern=$1 until=$((SECONDS + limit_seconds)) master
+  local pattern=$1 until=$((SECONDS + timeout_seconds)) master
   shift
   until grep -qs "$pattern" "$@"; do
     [ "$SECONDS" -lt "$until" ] || return 1
@@ -79,37 +79,37 @@ access: {certificates: {viewer: viewer}}
 YAML
   done
   masters=()
-  HA_ARBITER_ARCHIVE_TO=$work/made.jsa "$scripts/ha-master" --config "$work/m1/ha-master.yaml" >"$work/m1/log" 2>&1 &
+  HA_ARBITER_ARCHIVE_TO=$work/master.jsa "$scripts/ha-master" --config "$work/m1/ha-master.yaml" >"$work/m1/log" 2>&1 &
   masters+=($!)
   for i in 2 3; do
     "$scripts/ha-master" --config "$work/m$i/ha-master.yaml" >"$work/m$i/log" 2>&1 &
     masters+=($!)
   done
-  await 'leading in term' "$work"/m{1,2,3}/log && await 'is up' "$work/m1/log" && ask $((port + 2))
+  await 'leading in term' "$work"/m{1,2,3}/log && await 'is up' "$work/m1/log" && query_status $((port + 2))
 }
 
-# ask PORT: calls the admin API, so that its classes are archived too.
+# query_status PORT: calls the admin API, so that its classes are archived too.
 ask() {
-  local answer
-  answer=$(printf 'GET /v1/status?local=true HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' |
+  local response
+  response=$(printf 'GET /v1/status?local=true HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' |
     timeout 20 openssl s_client -quiet -connect "127.0.0.1:$1" -CAfile "$certs/ca.crt" \
-      -cert "$certs/person-viewer.crt" -key "$certs/person-viewer.key" 2>/dev/null)
-  [[ $answer == 'HTTP/1.1 200'* ]]
+      -cert "$certs/user-viewer.crt" -key "$certs/user-viewer.key" 2>/dev/null)
+  [[ $response == 'HTTP/1.1 200'* ]]
 }
 
 rm -f "$archive"
 for attempt in 1 2 3; do
   if elect; then
     kill "${masters[0]}"
-    wait "${masters[0]}" || true # 143: ended by the signal
-    if [ -s "$work/made.jsa" ]; then
-      mv "$work/made.jsa" "$archive"
+    wait "${masters[0]}" || true # 143: terminated by the signal
+    if [ -s "$work/master.jsa" ]; then
+      mv "$work/master.jsa" "$archive"
       exit 0
     fi
   fi
   kill "${masters[@]}" 2>/dev/null || true
   wait
 done
-echo "archive-classes.sh: no archive after $attempt attempts (masters start without one, slower); the first master said:" >&2
+echo "archive-classes.sh: could not create the masters' CDS archive in $attempt attempts, so they will start more slowly. The first master's log:" >&2
 tail -n 20 "$work/m1/log" >&2
 exit 1

@@ -11,17 +11,17 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
                        [--wait REPLICAS] [--json] [--keep]
        scripts/demo.sh --workload member [--fault kill|hang|partition|site|redis|broker|elasticsearch] [--keep]
 
-  --engine ENGINE             the servers: mysql (default), mariadb, redis, or elasticsearch, of which each member is a cluster
-  --fault FAULT               kill (-9; default), hang (SIGSTOP), partition (the host cut off; needs root), or
-                              switchover (none: hactl moves the primary)
-  --wait REPLICAS             redis: the client waits after each write until so many replicas have it (WAIT). Without, Redis
-                              acknowledges what no replica has yet, and that can be lost
-  --json                      the last line is one JSON object: the conditions, outage_ms, phases_ms, acked, lost, two_writers_ms
-  --workload member           in place of a bare client the service that binds accounts to members, with a cache in each of two centres, two
-                              search clusters and RocketMQ between them (docs/explanation/member-service.md); its clients' ledger is compared with all servers
-                              at the end. Three more faults: redis, broker and elasticsearch kill the server of that kind which is in use;
-                              site cuts a whole data centre off (needs root)
-  --keep                      leave everything running, for hactl to be tried; Ctrl-C ends it
+  --engine ENGINE    mysql (default), mariadb, redis or elasticsearch. With elasticsearch, each member is a cluster.
+  --fault FAULT      kill (SIGKILL; default), hang (SIGSTOP), partition (isolates the primary's host; needs root), or
+                     switchover (no fault: hactl moves the primary).
+  --wait REPLICAS    With redis, the client waits after each write until this many replicas have it (WAIT). Otherwise
+                     Redis acknowledges unreplicated writes, which a failover can lose.
+  --json             Print a JSON object as the last line: the conditions, outage_ms, phases_ms, acked, lost, two_writers_ms.
+  --workload member  Run the member service instead of a plain client, with a cache in each of two sites, two search clusters
+                     and RocketMQ (docs/explanation/member-service.md). At the end, its clients' ledger is compared with all
+                     servers. Adds the faults redis, broker and elasticsearch, which kill the active server of that kind,
+                     and site, which isolates a whole site (needs root).
+  --keep             Leave everything running until Ctrl-C, so that you can try hactl.
 
 The demo uses the default timing profile, but no cooldown between failovers, so that you can fail one primary after another.
 EOF
@@ -50,14 +50,14 @@ while [ $# -gt 0 ]; do
       usage
       exit 0
       ;;
-    *) die "unknown option $1 (see --help)" ;;
+    *) die "unknown option '$1' (see --help)" ;;
   esac
   shift
 done
 case $engine in mysql | mariadb | redis | elasticsearch) ;; *) die "--engine $engine: must be mysql, mariadb, redis or elasticsearch" ;; esac
 
 need_build_tools
-say "bringing the real servers"
+say "installing missing servers"
 "$home/scripts/install-servers.sh" "$engine" "${servers[@]}"
 build
 run_java benchmarks "org.haarbiter.demo.$program" ${arguments[@]+"${arguments[@]}"}

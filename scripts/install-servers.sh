@@ -6,7 +6,7 @@
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.4, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
-# MySQL, the newest Redis with Valkey, Elasticsearch and RocketMQ go into directories of their own and don't touch the system:
+# MySQL, the newest Redis with Valkey, Elasticsearch and RocketMQ go into directories of their own and do not touch the system:
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
@@ -32,7 +32,7 @@ as_root() {
   elif command -v sudo >/dev/null; then
     sudo "$@"
   else
-    fail "'$1' needs root. Run this script as root, or install sudo."
+    fail "'$1' requires root. Run this script as root, or install sudo."
   fi
 }
 
@@ -93,7 +93,7 @@ needed() {
     MySQL) printf ', MySQL 8.4 or newer' ;;
     MariaDB) printf ', MariaDB 10.11 or newer' ;;
     Redis) printf ', Redis 7.0 or newer, or Valkey' ;;
-    'new Redis') printf ', Redis 8.0 or newer' ;;
+    'newest Redis') printf ', Redis 8.0 or newer' ;;
     Valkey) printf ', Valkey' ;;
     Elasticsearch) printf ', Elasticsearch 8.0 or newer' ;;
     Knot) printf ', Knot DNS 3.0 or newer' ;;
@@ -103,7 +103,7 @@ needed() {
   esac
 }
 
-# Debian packages start their service as they are installed, unless policy-rc.d says no.
+# Debian packages start their service as they are installed, unless policy-rc.d forbids it.
 policy=/usr/sbin/policy-rc.d
 policy_is_ours=no
 forbid_services() {
@@ -129,7 +129,7 @@ restore_services() {
 lists_are_fresh=no
 apt_install() {
   command -v apt-get >/dev/null ||
-    fail "this machine has no apt-get, so it can't install $*. Install them by hand and run this script again."
+    fail "this machine has no apt-get, so $* cannot be installed. Install them manually, then run this script again."
   if [ "$lists_are_fresh" = no ]; then
     as_root apt-get update -qq || fail "apt-get update failed. Check the machine's network and /etc/apt, then run this script again."
     lists_are_fresh=yes
@@ -141,7 +141,7 @@ apt_install() {
 }
 
 # The mirror that apt uses on this machine for Debian itself, in either of the two formats of its sources.
-machines_mirror() {
+configured_mirror() {
   local found
   found=$(cat /etc/apt/sources.list.d/debian.sources /etc/apt/sources.list.d/*.sources 2>/dev/null |
     sed -n 's/^URIs: *\([^ ]*\).*/\1/p' | grep '/debian/*$' | head -n 1) || true
@@ -152,13 +152,13 @@ machines_mirror() {
   printf '%s' "$found"
 }
 
-# unpack_from_sid NAME DIRECTORY PACKAGE,...: brings packages of Debian's unstable suite into $servers_dir/DIRECTORY.building, without
-# installing anything; $building is that directory then, $loader the dynamic loader in it.
+# unpack_from_sid NAME DIRECTORY PACKAGE,...: unpacks packages of Debian's unstable suite into $servers_dir/DIRECTORY.building, without
+# installing anything; sets $building to that directory, and $loader to the dynamic loader in it.
 unpack_from_sid() {
   local name=$1 mirror
-  mirror=${HA_DEBIAN_MIRROR:-$(machines_mirror)}
+  mirror=${HA_DEBIAN_MIRROR:-$(configured_mirror)}
   [ -n "$mirror" ] ||
-    fail "no Debian mirror in /etc/apt, so $name can't be brought. Set HA_DEBIAN_MIRROR to one, or $(variable_of "$name") to a server of your own$(needed "$name")."
+    fail "no Debian mirror in /etc/apt, so $name cannot be downloaded. Set HA_DEBIAN_MIRROR to one, or $(variable_of "$name") to an installed server$(needed "$name")."
   command -v mmdebstrap >/dev/null || apt_install mmdebstrap
   [ -e "$keyring" ] || apt_install debian-archive-keyring
   say "$name: unpacking it into $servers_dir/$2 (about 10 s)"
@@ -168,10 +168,10 @@ unpack_from_sid() {
   # Check-Valid-Until: the release file of unstable is valid for a week only, a mirror's copy may be older.
   as_root mmdebstrap --quiet --variant=extract --aptopt='Acquire::Check-Valid-Until "false"' \
     --include="$3" sid "$building" "deb [signed-by=$keyring] $mirror sid main" ||
-    fail "mmdebstrap couldn't bring $name from the machine's Debian mirror. Check the network, or set $(variable_of "$name") to a server of your own$(needed "$name")."
+    fail "mmdebstrap could not download $name from the machine's Debian mirror. Check the network, or set $(variable_of "$name") to an installed server$(needed "$name")."
   as_root chown -R "$(id -u):$(id -g)" "$building"
   loader=$(cd "$building" && find usr/lib usr/lib64 -maxdepth 1 -name 'ld-linux-*.so.*' 2>/dev/null | head -n 1)
-  [ -n "$loader" ] || fail "no dynamic loader in $building: the unpacked $name can't run. Set $(variable_of "$name") to a server of your own."
+  [ -n "$loader" ] || fail "no dynamic loader in $building: the unpacked $name cannot run. Set $(variable_of "$name") to an installed server."
   mkdir -p "$building/bin"
 }
 
@@ -195,25 +195,25 @@ install_mysql() {
   rm -rf "$prefix"
   mv "$building" "$prefix"
   present mysql_good HA_MYSQLD MySQL "$prefix/bin/mysqld" ||
-    fail "$prefix/bin/mysqld is there but doesn't say that it is MySQL 8.4 or newer. Run it with --version to see why."
+    fail "$prefix/bin/mysqld does not report that it is MySQL 8.4 or newer. Run it with --version to see why."
 }
 
 # Distributions ship a redis-server that is years old, so the engine is also tested on the newest Redis and on Valkey.
 install_redis_newest() {
   local prefix=$servers_dir/redis-newest loader building
-  if present new_redis_good HA_NEW_REDIS_SERVER 'new Redis' "$prefix/bin/redis-server" &&
+  if present new_redis_good HA_NEW_REDIS_SERVER 'newest Redis' "$prefix/bin/redis-server" &&
     present valkey_good HA_VALKEY_SERVER Valkey "$prefix/bin/valkey-server" "$(on_path valkey-server || true)"; then
     return
   fi
-  unpack_from_sid 'new Redis' redis-newest redis-server,valkey-server,systemd-standalone-tmpfiles,systemd-standalone-sysusers
+  unpack_from_sid 'newest Redis' redis-newest redis-server,valkey-server,systemd-standalone-tmpfiles,systemd-standalone-sysusers
   write_wrapper "$building/bin/redis-server" "$loader" usr/bin/redis-server ''
   write_wrapper "$building/bin/valkey-server" "$loader" usr/bin/valkey-server ''
   rm -rf "$prefix"
   mv "$building" "$prefix"
-  present new_redis_good HA_NEW_REDIS_SERVER 'new Redis' "$prefix/bin/redis-server" ||
-    fail "$prefix/bin/redis-server is there but doesn't say that it is Redis 8.0 or newer. Run it with --version to see why."
+  present new_redis_good HA_NEW_REDIS_SERVER 'newest Redis' "$prefix/bin/redis-server" ||
+    fail "$prefix/bin/redis-server does not report that it is Redis 8.0 or newer. Run it with --version to see why."
   present valkey_good HA_VALKEY_SERVER Valkey "$prefix/bin/valkey-server" ||
-    fail "$prefix/bin/valkey-server is there but doesn't say that it is Valkey. Run it with --version to see why."
+    fail "$prefix/bin/valkey-server does not report that it is Valkey. Run it with --version to see why."
 }
 
 write_wrapper() {
@@ -230,21 +230,21 @@ install_elasticsearch() {
   local prefix=$servers_dir/elasticsearch building=$servers_dir/elasticsearch.building kind='a directory with bin/elasticsearch'
   present elasticsearch_good HA_ELASTICSEARCH Elasticsearch "$prefix" && return
   command -v mvn >/dev/null ||
-    fail "no 'mvn' on the PATH, so Elasticsearch can't be brought. Install Maven, or set HA_ELASTICSEARCH to a directory of your own$(needed Elasticsearch)."
+    fail "no 'mvn' on the PATH, so Elasticsearch cannot be downloaded. Install Maven, or set HA_ELASTICSEARCH to an installation directory$(needed Elasticsearch)."
   say "Elasticsearch: unpacking it into $prefix (107 MB)"
   rm -rf "$building"
   mkdir -p "$building"
   # Run outside this project, so that its Maven settings do not affect the download.
   (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:unpack -DoutputDirectory="$building" \
     -Dartifact="org.elasticsearch.distribution.integ-test-zip:elasticsearch:$elasticsearch:zip") ||
-    fail "Maven couldn't bring Elasticsearch $elasticsearch. Check the network and the repositories in ~/.m2/settings.xml, or set HA_ELASTICSEARCH to a directory of your own$(needed Elasticsearch)."
+    fail "Maven could not download Elasticsearch $elasticsearch. Check the network and the repositories in ~/.m2/settings.xml, or set HA_ELASTICSEARCH to an installation directory$(needed Elasticsearch)."
   # It refuses to run as root, so another user reads it.
   chmod -R a+rX "$building"
   rm -rf "$prefix"
   mv "$building/elasticsearch-$elasticsearch" "$prefix"
   rm -rf "$building"
   present elasticsearch_good HA_ELASTICSEARCH Elasticsearch "$prefix" ||
-    fail "$prefix is there but isn't Elasticsearch 8.0 or newer. Remove it and run this script again."
+    fail "$prefix is not Elasticsearch 8.0 or newer. Remove it and run this script again."
 }
 
 rocketmq=5.5.0
@@ -254,8 +254,8 @@ install_rocketmq() {
     say "RocketMQ: $prefix"
     return
   fi
-  command -v mvn >/dev/null || fail "no 'mvn' on the PATH, so RocketMQ can't be brought. Install Maven."
-  say "RocketMQ: bringing its jars into $prefix (102 MB)"
+  command -v mvn >/dev/null || fail "no 'mvn' on the PATH, so RocketMQ cannot be downloaded. Install Maven."
+  say "RocketMQ: downloading its jars into $prefix (102 MB)"
   rm -rf "$building" "$prefix"
   mkdir -p "$building"
   {
@@ -268,7 +268,7 @@ install_rocketmq() {
   } >"$building/pom.xml"
   (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy-dependencies \
     -DincludeScope=runtime -DoutputDirectory="$building/lib") ||
-    fail "Maven couldn't bring RocketMQ $rocketmq. Check the network and the repositories in ~/.m2/settings.xml."
+    fail "Maven could not download RocketMQ $rocketmq. Check the network and the repositories in ~/.m2/settings.xml."
   mv "$building" "$prefix"
   say "RocketMQ: $prefix"
 }
@@ -278,7 +278,7 @@ install_mariadb() {
     say "MariaDB: installing the Debian packages"
     apt_install mariadb-server mariadb-backup
     present mariadb_good HA_MARIADBD MariaDB "$(on_path mariadbd || true)" ||
-      fail "the package mariadb-server of this distribution isn't MariaDB 10.11 or newer. Set HA_MARIADBD to a mariadbd that is."
+      fail "the package mariadb-server of this distribution is not MariaDB 10.11 or newer. Set HA_MARIADBD to a newer mariadbd."
   fi
   # A server given by HA_MARIADBD has its programs beside it.
   [ -n "${HA_MARIADBD:-}" ] || on_path mariadb-backup >/dev/null || apt_install mariadb-backup
@@ -289,7 +289,7 @@ install_redis() {
   say "Redis: installing the Debian package"
   apt_install redis-server
   present redis_good HA_REDIS_SERVER Redis "$(on_path redis-server || true)" ||
-    fail "the package redis-server of this distribution isn't Redis 7.0 or newer. Set HA_REDIS_SERVER to a redis-server that is."
+    fail "the package redis-server of this distribution is not Redis 7.0 or newer. Set HA_REDIS_SERVER to a newer redis-server."
 }
 
 install_bind() {
@@ -307,7 +307,7 @@ install_knot() {
   say "Knot: installing the Debian package"
   apt_install knot
   present knotd_good HA_KNOTD Knot "$(on_path knotd || true)" ||
-    fail "the package knot of this distribution isn't Knot DNS 3.0 or newer. Set HA_KNOTD to a knotd that is."
+    fail "the package knot of this distribution is not Knot DNS 3.0 or newer. Set HA_KNOTD to a newer knotd."
 }
 
 install_powerdns() {
@@ -316,7 +316,7 @@ install_powerdns() {
     say "PowerDNS: installing the Debian packages"
     apt_install pdns-server pdns-backend-sqlite3
     present pdns_good HA_PDNS_SERVER PowerDNS "$(on_path pdns_server || true)" ||
-      fail "the package pdns-server of this distribution isn't PowerDNS 4.3 or newer. Set HA_PDNS_SERVER to a pdns_server that is."
+      fail "the package pdns-server of this distribution is not PowerDNS 4.3 or newer. Set HA_PDNS_SERVER to a newer pdns_server."
   fi
   # The tests create its database with these.
   [ -r /usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql ] || missing+=(pdns-backend-sqlite3)
@@ -329,7 +329,7 @@ install_haproxy() {
   say "HAProxy: installing the Debian package"
   apt_install haproxy
   present haproxy_good HA_HAPROXY HAProxy "$(on_path haproxy || true)" ||
-    fail "the package haproxy of this distribution isn't HAProxy 2.4 or newer. Set HA_HAPROXY to a haproxy that is."
+    fail "the package haproxy of this distribution is not HAProxy 2.4 or newer. Set HA_HAPROXY to a newer haproxy."
 }
 
 # Four programs in two packages: Prometheus, promtool, Alertmanager and amtool.
@@ -378,7 +378,7 @@ install_clients() {
 # Fakes the wall clock of one process: bench.sh faults only.
 install_faketime() {
   [ -z "${HA_LIBFAKETIME:-}" ] || [ -r "$HA_LIBFAKETIME" ] ||
-    fail "HA_LIBFAKETIME is $HA_LIBFAKETIME, which can't be read. Correct it or unset it."
+    fail "HA_LIBFAKETIME is $HA_LIBFAKETIME, which cannot be read. Correct it or unset it."
   [ -n "${HA_LIBFAKETIME:-}" ] || compgen -G '/usr/lib/*-linux-gnu*/faketime/libfaketime.so.1' >/dev/null || apt_install libfaketime
 }
 
@@ -395,27 +395,32 @@ install_browser() {
 }
 
 install_tools() {
-  local wanted=()
-  on_path ip >/dev/null || wanted+=(iproute2)
-  on_path nft >/dev/null || wanted+=(nftables)
-  on_path ps >/dev/null || wanted+=(procps)
-  on_path curl >/dev/null || wanted+=(curl)
-  on_path mkfs.ext4 >/dev/null || wanted+=(e2fsprogs)
-  [ ${#wanted[@]} -eq 0 ] || apt_install "${wanted[@]}"
+  local missing=()
+  on_path ip >/dev/null || missing+=(iproute2)
+  on_path nft >/dev/null || missing+=(nftables)
+  on_path ps >/dev/null || missing+=(procps)
+  on_path curl >/dev/null || missing+=(curl)
+  on_path mkfs.ext4 >/dev/null || missing+=(e2fsprogs)
+  [ ${#missing[@]} -eq 0 ] || apt_install "${missing[@]}"
 }
+
+if [ "${1:-}" = -h ] || [ "${1:-}" = --help ]; then
+  sed -n '2,/^set /s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
+  exit 0
+fi
 
 trap restore_services EXIT
 
-[ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers are run on Linux only."
+[ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
 [ $# -gt 0 ] || set -- mysql mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
     mysql | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
-    *) fail "'$what' is not known (must be mysql, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
+    *) fail "unknown server '$what' (must be mysql, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do
   "install_${what//-/_}"
 done
 install_tools
-say "all there"
+say "everything is installed"

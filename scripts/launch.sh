@@ -14,7 +14,7 @@ find_program() {
     archive=$home/$module/target/$module.jsa
   fi
   if [ -z "$jar" ] || [ ! -d "$libraries" ]; then
-    echo "$module isn't built yet: run 'mvn -q -DskipTests package' in $home first" >&2
+    echo "$module is not built: run 'mvn -q -DskipTests package' in $home first" >&2
     exit 2
   fi
 }

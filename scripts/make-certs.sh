@@ -5,22 +5,25 @@ set -euo pipefail
 
 usage() {
     cat <<'USAGE'
-usage: make-certs.sh [--dir DIR] [--days N] [--cluster ID] WHAT
+usage: make-certs.sh [--dir DIR] [--days N] [--cluster ID] COMMAND
 
-  ca                                 an authority: ca.crt, and ca.key, which belongs on no server
-  master NAME HOST...                of one master: NAME as in 'masters', HOST: each address or name that its addresses have
-  agent GROUP MEMBER HOST...         of one agent: HOST: that of its 'agent-address', and that of 'address' where it is another
-  server HOST...                     of one database server, for its replicas; HOST: that of 'address' in its agent's settings
-  person NAME [UNIT]                 of a person or a program at the admin port; UNIT: a team that has a role ('OU=UNIT')
-  token NAME viewer|operator|admin   a token: NAME.token for who uses it, and the line that goes into the masters' tokens-file
+  ca                                 Create the CA: ca.crt, and ca.key, which must not be copied to any server.
+  master NAME HOST...                Issue a master's certificate. NAME is its name in 'masters'. Give each IP address or
+                                     host name that its addresses use.
+  agent GROUP MEMBER HOST...         Issue an agent's certificate. Give the hosts of its 'agent-address' and 'address'.
+  server HOST...                     Issue a database server's certificate, which its replicas verify. Give the host of
+                                     'address' in its agent's settings.
+  user NAME [UNIT]                   Issue a client certificate for an operator or a program that uses the admin API.
+                                     UNIT is a team that has a role ('OU=UNIT').
+  token NAME viewer|operator|admin   Create NAME.token for a client, and print the line for the masters' tokens-file.
 
-  --dir DIR     where the files are (default: ./ha-arbiter-certs); only its owner can read it
-  --days N      how long a certificate is valid (default: 397, the authority 3650)
-  --cluster ID  'cluster-id' of the masters, needed once for each DIR: certificates of masters and agents name it, so that those
-                of another cluster are nobody there
+  --dir DIR     The directory of the files, readable only by its owner (default: ./ha-arbiter-certs).
+  --days N      The validity of the certificate (default: 397; for the CA, 3650).
+  --cluster ID  The masters' 'cluster-id'; required once per DIR. Master and agent certificates contain it, so that other
+                arbiter clusters reject them.
 
-Nothing is overwritten: to renew a certificate, move its old files away first, and put the new ones in the place of those in
-use. Masters, agents and the admin port take them without a restart.
+Files are never overwritten. To renew a certificate, move its old files out of DIR, issue it again, and replace the deployed
+files. Masters and agents reload them without a restart.
 USAGE
 }
 
@@ -38,31 +41,31 @@ while [[ ${1-} == --* ]]; do
         --days) days=${2:?--days needs a number}; shift 2 ;;
         --cluster) cluster=${2:?--cluster needs a name}; shift 2 ;;
         --help) usage; exit ;;
-        *) fail "'$1' isn't an option (see --help)" ;;
+        *) fail "unknown option '$1' (see --help)" ;;
     esac
 done
 [[ -z $days || $days =~ ^[1-9][0-9]{0,4}$ ]] || fail "--days: '$days' (must be 1 to 99999)"
-command -v openssl >/dev/null || fail "openssl isn't there (apt-get install openssl)"
+command -v openssl >/dev/null || fail "openssl is not installed (run apt-get install openssl)"
 
 umask 077
 mkdir -p "$dir"
 chmod 700 "$dir"
 
 # The same syntax as in the settings.
-named() {
+check_name() {
     [[ $2 =~ ^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$ ]] || fail "$1: '$2' (must be 1 to 63 letters, digits, '.', '_' or '-')"
 }
 
 # The arbiter cluster of masters and agents: the one given, or the one from the previous run.
-in_cluster() {
-    [[ -e $dir/cluster ]] || fail "which cluster? add --cluster ID, 'cluster-id' of the masters (it is kept in $dir/cluster)"
+load_cluster() {
+    [[ -e $dir/cluster ]] || fail "--cluster: missing (must be the masters' 'cluster-id'; it is then saved in $dir/cluster)"
     cluster=$(<"$dir/cluster")
 }
 
-absent() {
+require_absent() {
     local file
     for file; do
-        [[ ! -e $file ]] || fail "$file is there already (nothing is overwritten: move it away first)"
+        [[ ! -e $file ]] || fail "$file already exists (nothing is overwritten: move it away first)"
     done
 }
 
@@ -76,7 +79,7 @@ is_ipv6() {
 # hosts HOST...: as subject alternative names
 hosts() {
     local host names=
-    [[ $# -gt 0 ]] || fail "which HOST? (see --help)"
+    [[ $# -gt 0 ]] || fail "missing HOST (see --help)"
     for host; do
         if [[ $host =~ ^[0-9]+(\.[0-9]+){3}$ ]] || is_ipv6 "$host"; then
             names+=",IP:$host"
@@ -93,7 +96,7 @@ hosts() {
 issue() {
     local file=$dir/$1
     [[ -e $dir/ca.key ]] || fail "$dir/ca.key is missing: run '$0 --dir $dir ca' first"
-    absent "$file.crt" "$file.key"
+    require_absent "$file.crt" "$file.key"
     local work
     work=$(mktemp -d)
     # shellcheck disable=SC2064
@@ -112,98 +115,99 @@ issue() {
     cp "$work/crt" "$file.crt"
     chmod 600 "$file.key"
     chmod 644 "$file.crt"
-    echo "$file.crt names $3, and ends on $(openssl x509 -in "$file.crt" -noout -enddate | cut -d= -f2)"
+    echo "Issued $file.crt for $3; it expires on $(openssl x509 -in "$file.crt" -noout -enddate | cut -d= -f2)"
 }
 
 # Masters and agents need this file before any certificate is revoked: it may be empty, but must exist.
 [[ -e $dir/revoked-serials ]] || install -m 644 /dev/null "$dir/revoked-serials"
 
 if [[ -n $cluster ]]; then
-    named --cluster "$cluster"
+    check_name --cluster "$cluster"
     echo "$cluster" >"$dir/cluster"
 fi
 
 case ${1-} in
     ca)
-        absent "$dir/ca.crt" "$dir/ca.key"
+        require_absent "$dir/ca.crt" "$dir/ca.key"
         openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$dir/ca.key" 2>/dev/null
-        openssl req -x509 -new -key "$dir/ca.key" -days "${days:-3650}" -sha256 -subj "/CN=HA Arbiter authority" \
+        openssl req -x509 -new -key "$dir/ca.key" -days "${days:-3650}" -sha256 -subj "/CN=HA Arbiter CA" \
             -addext "basicConstraints=critical,CA:true,pathlen:0" -addext "keyUsage=critical,keyCertSign,cRLSign" \
             -out "$dir/ca.crt"
         chmod 600 "$dir/ca.key"
         chmod 644 "$dir/ca.crt"
         cat <<NEXT
-The authority is $dir/ca.crt. Next:
-  - '$0 --dir $dir master NAME HOST' for each master, 'agent GROUP MEMBER HOST' for each
-    agent, 'person NAME' for each who uses hactl
-  - copy ca.crt and revoked-serials, which locks out stolen certificates, to every host
-  - copy ca.key to none: whoever has it can be anybody. Keep it off line.
+Created the CA $dir/ca.crt. Next:
+  - Run '$0 --dir $dir master NAME HOST' for each master, 'agent GROUP MEMBER HOST' for each
+    agent, and 'user NAME' for each hactl user.
+  - Copy ca.crt and revoked-serials, the list of revoked certificates, to every host.
+  - Keep ca.key offline: an attacker who has it can impersonate any master, agent or user.
 NEXT
         ;;
     master)
-        [[ $# -ge 3 ]] || fail "master needs NAME and HOST (see --help)"
-        named NAME "$2"
-        in_cluster
+        [[ $# -ge 3 ]] || fail "master: expected NAME and HOST (see --help)"
+        check_name NAME "$2"
+        load_cluster
         names=$(hosts "${@:3}")
         issue "master-$2" "/CN=$2" "URI:ha-arbiter://$cluster/master/$2$names" serverAuth,clientAuth
         cat <<NEXT
-Next: on that master's host, readable by the user ha-master runs as (the key by nobody else):
+Next: copy the files to the master's host, make the key readable only by the user that runs ha-master, and set:
   tls: {certificate: .../master-$2.crt, key: .../master-$2.key, ca: .../ca.crt, revoked-serials-file: .../revoked-serials}
 NEXT
         ;;
     agent)
-        [[ $# -ge 4 ]] || fail "agent needs GROUP, MEMBER and HOST (see --help)"
-        named GROUP "$2"
-        named MEMBER "$3"
-        in_cluster
+        [[ $# -ge 4 ]] || fail "agent: expected GROUP, MEMBER and HOST (see --help)"
+        check_name GROUP "$2"
+        check_name MEMBER "$3"
+        load_cluster
         names=$(hosts "${@:4}")
         issue "agent-$2-$3" "/CN=$3" "URI:ha-arbiter://$cluster/agent/$2/$3$names" serverAuth,clientAuth
         cat <<NEXT
-Next: on that agent's host, readable by the user ha-agent runs as (the key by nobody else):
+Next: copy the files to the agent's host, make the key readable only by the user that runs ha-agent, and set:
   tls: {certificate: .../agent-$2-$3.crt, key: .../agent-$2-$3.key, ca: .../ca.crt, revoked-serials-file: .../revoked-serials}
 NEXT
         ;;
     server)
-        [[ $# -ge 2 ]] || fail "server needs HOST (see --help)"
+        [[ $# -ge 2 ]] || fail "server: expected HOST (see --help)"
         names=$(hosts "${@:2}")
         issue "server-$2" "/CN=$2" "${names#,}" serverAuth
         cat <<NEXT
-Next: on that host, readable by the database's user (the key by nobody else), in the section [mysqld] or [mariadbd] of its configuration:
+Next: copy the files to the server's host, make the key readable only by the server's user, and set in [mysqld] or [mariadbd]:
   ssl_cert=.../server-$2.crt
   ssl_key=.../server-$2.key
   ssl_ca=.../ca.crt
-and restart the server. Once all servers of the group have one: 'server: {replication-ca-file: .../ca.crt}' in the agents' settings.
+Then restart the server. Once all servers of the group have a certificate, set 'server: {replication-ca-file: .../ca.crt}' in the agents' settings.
 NEXT
         ;;
-    person)
-        [[ $# -eq 2 || $# -eq 3 ]] || fail "person needs NAME (see --help)"
-        named NAME "$2"
-        [[ $# -eq 2 ]] || named UNIT "$3"
-        issue "person-$2" "${3:+/OU=$3}/CN=$2" "DNS:$2" clientAuth
+    user)
+        [[ $# -eq 2 || $# -eq 3 ]] || fail "user: expected NAME (see --help)"
+        check_name NAME "$2"
+        [[ $# -eq 2 ]] || check_name UNIT "$3"
+        issue "user-$2" "${3:+/OU=$3}/CN=$2" "DNS:$2" clientAuth
         cat <<NEXT
-Next: a role in every master's settings, such as  access: {certificates: {$2: operator}}
-and in $2's ~/.config/ha-arbiter/hactl.yaml:
+Next: assign a role in every master's settings, for example:
+  access: {certificates: {$2: operator}}
+Then set in $2's ~/.config/ha-arbiter/hactl.yaml:
   masters: ["HOST:PORT", ...]
   ca: .../ca.crt
-  certificate: .../person-$2.crt
-  key: .../person-$2.key
-Browsers want both in one file, for the console:
-  openssl pkcs12 -export -in .../person-$2.crt -inkey .../person-$2.key -out person-$2.p12
+  certificate: .../user-$2.crt
+  key: .../user-$2.key
+For the web console, convert the certificate and key to a file that browsers can import:
+  openssl pkcs12 -export -in .../user-$2.crt -inkey .../user-$2.key -out user-$2.p12
 NEXT
         ;;
     token)
-        [[ $# -eq 3 ]] || fail "token needs NAME and a role (see --help)"
-        named NAME "$2"
+        [[ $# -eq 3 ]] || fail "token: expected NAME and a role (see --help)"
+        check_name NAME "$2"
         [[ $3 == viewer || $3 == operator || $3 == admin ]] || fail "role: '$3' (must be viewer, operator or admin)"
-        absent "$dir/$2.token"
+        require_absent "$dir/$2.token"
         openssl rand -hex 32 | tr -d '\n' >"$dir/$2.token"
         chmod 600 "$dir/$2.token"
         cat <<NEXT
-$dir/$2.token holds the token: give it to $2 (hactl --token-file), and delete it here. Add this line to every master's tokens-file,
-which nobody but ha-master's user can read (chmod 600); it counts within a second:
+Created $dir/$2.token. Give it to $2 (for hactl --token-file), and delete this copy. Add the following line to every master's
+tokens-file, which must be readable only by the user that runs ha-master (chmod 600). It takes effect within a second.
 $2 $3 $(openssl dgst -sha256 -r "$dir/$2.token" | cut -d' ' -f1)
 NEXT
         ;;
     "" | help) usage ;;
-    *) fail "'$1' isn't known (see --help)" ;;
+    *) fail "unknown command '$1' (see --help)" ;;
 esac

@@ -47,7 +47,7 @@ progress() {
 
 need_build_tools
 cd "$home"
-say "installing the servers that are missing"
+say "installing missing servers"
 if [ "$tier" = full ]; then
   scripts/install-servers.sh
   options=(-Ppackages,thorough)
@@ -58,7 +58,7 @@ else
   options=('-Dit.groups=gate & !full-only')
 fi
 if [ "$(nproc)" -ge 4 ] && [ "$(id -u)" = 0 ] && unshare --net --mount true 2>/dev/null; then
-  # Tests on real servers mostly wait: two classes at once, each in a network of its own. On two cores they delay each other so much that healthy servers look dead.
+  # Tests on real servers mostly wait: two classes at once, each in its own network namespace. On two cores they delay each other so much that healthy servers look dead.
   options+=(-Dit.forks=2 "-Dit.java=$home/integration-tests/system-tests/src/test/netns-jvm/bin/java")
 fi
 
@@ -74,7 +74,7 @@ if [ "$tier" = full ]; then
   scripts/build-docs.sh || errors+=("The documentation has dead links, or its site did not build: run scripts/build-docs.sh.")
 fi
 say "building and running the $tier tier; Maven's output goes to $log"
-# Maven goes on after a failed test, and the report decides the exit code.
+# Maven continues after a failed test, and the report decides the exit code.
 if ! mvn -B -ntp --fail-at-end -Dstyle.color=never -DskipITs=false -Dmaven.test.failure.ignore=true "${options[@]}" verify </dev/null 2>&1 |
   tee "$log" | progress; then
   say "the build failed:"

@@ -171,7 +171,7 @@ class SecurityIT {
                 .orElseThrow()
                 .replace(
                         "ha-arbiter-certs/agent-orders-orders-a",
-                        certificates.resolve("person-" + operator).toString())
+                        certificates.resolve("user-" + operator).toString())
                 .replace(
                         "/etc/ha-arbiter/revoked-serials",
                         certificates.resolve("revoked-serials").toString());
@@ -198,7 +198,7 @@ class SecurityIT {
         makeCerts("ca");
         CommandOutput unknown = runScript("master", "m1", HOST);
         assertThat(unknown.exitCode()).isEqualTo(2);
-        assertThat(unknown.err()).contains("which cluster?");
+        assertThat(unknown.err()).contains("--cluster: missing");
         makeCerts("--cluster", "security", "master", "m1", HOST);
         for (int i = 2; i <= MASTERS; i++) {
             makeCerts("master", "m" + i, HOST);
@@ -209,8 +209,8 @@ class SecurityIT {
         assertThat(certificates.resolve("agent-evil-e9.crt")).doesNotExist();
         makeCerts("agent", "members", "redis-1", HOST);
         makeCerts("agent", "members", "redis-2", HOST);
-        makeCerts("person", "alice", "dba");
-        makeCerts("person", "wendy");
+        makeCerts("user", "alice", "dba");
+        makeCerts("user", "wendy");
         String last = makeCerts("token", "ci", "operator").strip().lines().reduce("", (before, line) -> line);
         assertThat(last).startsWith("ci operator ");
         CommandOutput secondCa = runScript("ca");
@@ -343,7 +343,7 @@ class SecurityIT {
     }
 
     private List<String> operatorArgs(String operator) {
-        return certificateArgs("person-" + operator);
+        return certificateArgs("user-" + operator);
     }
 
     private List<String> certificateArgs(String name) {
