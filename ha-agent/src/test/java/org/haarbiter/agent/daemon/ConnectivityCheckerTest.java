@@ -18,7 +18,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class ConnectivityCheckerTest {
-    private static final ConnectivityFailure UNREACHABLE = ConnectivityFailure.unreachable("nobody listens");
+    private static final ConnectivityFailure UNREACHABLE = ConnectivityFailure.unreachable("connection refused");
     private static final HostPort B = new HostPort("b", 3306);
     private static final HostPort C = new HostPort("c", 3306);
 

@@ -131,7 +131,7 @@ final class ConfirmAddressCommand extends MutatingCommand {
                             ExitCode.REJECTED,
                             "no member '" + parts[0] + "' of group '" + summary.name() + "' reports a new address."
                                     + " If its agent is down or rejected, 'hactl check " + summary.name()
-                                    + "' says why"));
+                                    + "' shows why"));
             if (parts.length == 2 && !parts[1].equals(change.to())) {
                 throw new CliException(
                         ExitCode.REJECTED,

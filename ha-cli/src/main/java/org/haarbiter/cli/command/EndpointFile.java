@@ -60,7 +60,7 @@ final class EndpointFile {
                 !endpoints.isEmpty() && endpoints.size() <= MAX_ENDPOINTS,
                 "endpoints",
                 endpoints.size(),
-                "must be 1 to " + MAX_ENDPOINTS + ", by name, each with an address");
+                "must be 1 to " + MAX_ENDPOINTS + " named endpoints, each with an address");
         return new EndpointGroupSpec(
                 root.intAt("ttl-seconds", DEFAULT_TTL_SECONDS, 0, 86_400),
                 lowerCaseName(root.oneOf("mode", Mode.ALL)),

@@ -124,7 +124,7 @@ final class GroupFile {
                 root.sectionMap("groups", NameSyntax::groupNameError).entrySet()) {
             groups.put(entry.getKey(), group(entry.getValue(), defaults));
         }
-        root.check(!groups.isEmpty(), "groups", "none", "must be one or more groups, by name");
+        root.check(!groups.isEmpty(), "groups", "none", "must map at least one group name to its settings");
         return groups;
     }
 

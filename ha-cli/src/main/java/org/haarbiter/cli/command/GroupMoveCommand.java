@@ -89,7 +89,7 @@ final class GroupMoveCommand extends MutatingCommand {
             throw new CliException(
                     ExitCode.REJECTED,
                     "rejected: a group '" + group + "' is adopted in " + String.join(" and ", sources.keySet())
-                            + " (must be in one)");
+                            + " (must be adopted in exactly one cluster)");
         }
         if (!clusters.selected().isEmpty() && !sources.containsKey(clusters.selected())) {
             throw new CliException(
@@ -218,7 +218,7 @@ final class GroupMoveCommand extends MutatingCommand {
                     ExitCode.REJECTED,
                     "rejected: clients would lose the group's DNS names: " + describeDns(from, sourceDns) + ", and "
                             + describeDns(to, targetDns)
-                            + " (must be the same, with the provider rfc2136 or powerdns-api, or no zone)");
+                            + " (both clusters must use the same zone and names with the provider rfc2136 or powerdns-api, or no zone)");
         }
     }
 

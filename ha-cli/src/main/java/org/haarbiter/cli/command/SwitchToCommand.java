@@ -55,7 +55,7 @@ abstract class SwitchToCommand extends AwaitSwitchCommand {
             throw UsageErrors.withUsage(spec(), "missing GROUP or --plan FILE");
         } else if (!member.isEmpty() && !to.isEmpty() && !member.equals(to)) {
             throw new CliException(
-                    ExitCode.USAGE, "--to: " + to + " (must be given once, and MEMBER is " + member + ")");
+                    ExitCode.USAGE, "--to: " + to + " (conflicts with the MEMBER argument, " + member + ")");
         }
         return group;
     }

@@ -137,7 +137,7 @@ class ConfirmAddressCommandTest {
         assertThat(confirm("", "orders", "db-2=10.0.0.8:3306", "--yes").err())
                 .contains("reports 10.0.0.9:3306, not 10.0.0.8:3306");
         assertThat(confirm("", "orders", "db-3", "--yes").code()).isEqualTo(ExitCode.REJECTED);
-        assertThat(confirm("", "orders", "db-3", "--yes").err()).contains("'hactl check orders' says why");
+        assertThat(confirm("", "orders", "db-3", "--yes").err()).contains("'hactl check orders' shows why");
         assertThat(confirm("", "orders", "db-2", "db-2", "--yes").code()).isEqualTo(ExitCode.USAGE);
         assertThat(confirm("", "orders", "--all", "--yes").code()).isEqualTo(ExitCode.USAGE);
         assertThat(confirm("", "--yes").code()).isEqualTo(ExitCode.USAGE);

@@ -811,13 +811,13 @@ class HactlTest {
         assertThat(hactl("dns", "diff").code()).isZero();
         assertThat(hactl("dns", "diff").out()).contains("no difference");
 
-        arbiter.dnsProblem = "it doesn't answer";
+        arbiter.dnsProblem = "no response";
         assertThat(hactl("dns").out())
                 .contains("127.0.0.53:53  does not match for 1 of 1 groups")
-                .contains("orders: unreachable: it doesn't answer");
+                .contains("orders: unreachable: no response");
         HactlResult diff = hactl("dns", "diff", "orders");
         assertThat(diff.code()).isEqualTo(1);
-        assertThat(diff.out()).isEqualTo("orders  127.0.0.53:53  unreachable: it doesn't answer\n");
+        assertThat(diff.out()).isEqualTo("orders  127.0.0.53:53  unreachable: no response\n");
         assertThat(hactl("dns", "diff", "nobody").err()).contains("no group 'nobody' (known: orders)");
         assertThat(hactl("dns", "repair", "--wait-timeout", "1", REASON).code()).isEqualTo(6);
     }

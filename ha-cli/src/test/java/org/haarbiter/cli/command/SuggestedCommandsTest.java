@@ -81,7 +81,7 @@ class SuggestedCommandsTest {
     void detectsInvalidCommands() {
         List<String> invalid = new ArrayList<>();
         check("", "no proof (hactl promote --accept-data-loss overrides)", invalid);
-        check("", "it is away (hactl rebuild saves them)", invalid);
+        check("", "it is out of sync (hactl rebuild saves them)", invalid);
         check("", "it is paused (hactl resume ends it)", invalid);
         check("", "it is paused (hactl ack shop)", invalid);
         check("", "Run 'hactl ack shop'.", invalid);

@@ -89,7 +89,7 @@ final class GuaranteeDescriber {
         String failure = "Primary and a replica fail";
         if (!primaryFailure.survived()) {
             return new Guarantee(
-                    failure, false, WRITES_UNTIL_OPERATOR, false, "The primary's failure alone is not survived.");
+                    failure, false, WRITES_UNTIL_OPERATOR, false, "The group does not tolerate even the primary's failure alone.");
         }
         if (ready.spareReplicas() < 1 || ready.candidates().size() < 2) {
             String needed = ready.spareReplicas() < 1
@@ -277,7 +277,7 @@ final class GuaranteeDescriber {
         return fencedInTime
                 ? "not lossless, but fenced in time: " + watchdogText + weakerText
                 : "not lossless, and not fenced in time: " + primary
-                        + " may keep accepting writes without its agent; there is no automatic failover while a replica receives from it, and if none does, split brain is possible; "
+                        + " may keep accepting writes without its agent; there is no automatic failover while a replica receives data from it, and if none does, split brain is possible; "
                         + watchdogText + " (see the systemd units in docs/how-to/install.md)" + weakerText;
     }
 

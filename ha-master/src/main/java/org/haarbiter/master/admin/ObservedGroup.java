@@ -118,7 +118,7 @@ final class ObservedGroup {
                 && lastReport.report().writableEpoch() == group.epoch();
     }
 
-    /** True if the primary's agent is unreachable but a replica still receives from its server. */
+    /** True if the primary's agent is unreachable but a replica still receives data from its server. */
     boolean isPrimarySeenByReplica() {
         if (group == null || (isFresh(group.primary()) && !isInState(ServerState.UNKNOWN, group.primary()))) {
             return false;

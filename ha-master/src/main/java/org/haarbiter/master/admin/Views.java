@@ -371,13 +371,12 @@ public final class Views {
             problems.add(Problem.critical(
                     ProblemCode.NO_LEADER,
                     "There is no leader, so no switch can happen and nothing can be changed.",
-                    "Bring " + majority(voters) + " of the " + voters + " masters up and within reach of each other."
-                            + " If they are lost for good, see 'Recover from a lost quorum' in docs/how-to/manage-masters.md."));
+                    "Bring " + majority(voters) + " of the " + voters + " masters up and make sure that they can reach each other. If they are permanently lost, see 'Recover from a lost quorum' in docs/how-to/manage-masters.md."));
         }
         for (MasterView master : unreachable) {
             int spare = voters - unreachable.size() - majority(voters);
             String message = "The master at " + master.raft() + " is unreachable from " + masterInfo.name() + "."
-                    + (spare < 0 ? "" : " " + spare + " more may be lost before switches stop.");
+                    + (spare < 0 ? "" : " " + spare + " more may fail before quorum is lost.");
             String firstRemedy = "Start it, or check its log and the network.";
             Remedy remedy = masterInfo.leader().isEmpty()
                     ? new Remedy(firstRemedy, "")

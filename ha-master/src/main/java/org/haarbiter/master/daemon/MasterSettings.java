@@ -278,7 +278,7 @@ public record MasterSettings(
             masters.put(master.getKey(), addresses);
         }
         root.check(
-                !masters.isEmpty(), "masters", "none", "must name every master with raft, agents and admin addresses");
+                !masters.isEmpty(), "masters", "none", "must list every master with raft, agents and admin addresses");
         root.check(
                 masters.containsKey(name),
                 "name",

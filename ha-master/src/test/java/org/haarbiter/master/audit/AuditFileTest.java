@@ -21,7 +21,7 @@ class AuditFileTest {
     private static List<AuditEvent> events(long lastIndex) {
         List<AuditEvent> events = new ArrayList<>();
         for (long index = 1; index <= lastIndex; index++) {
-            events.add(new AuditEvent(index, 0, "members", 1, "paused", "a person", "it is " + index, new TreeMap<>()));
+            events.add(new AuditEvent(index, 0, "members", 1, "paused", "alice", "it is " + index, new TreeMap<>()));
         }
         return events;
     }

@@ -107,7 +107,7 @@ class StateCodecTest {
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "covered", 4),
                 new PolicyEntries.UnmanagedAcksChanged("g", 1, "10.0.0.9", "it acknowledges", 5),
                 new PolicyEntries.RequiredAcksChanged("g", 1, 2, "said so", 5),
-                new PolicyEntries.Degraded("g", 1, "nobody is left", 5),
+                new PolicyEntries.Degraded("g", 1, "no replica is left", 5),
                 new PolicyEntries.PolicyChanged(
                         "g",
                         1,
@@ -187,7 +187,7 @@ class StateCodecTest {
                         "g", 1, "c", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9", "me", "its host is gone", 6),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "again", 6),
                 new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
-                new MemberEntries.RebuildStarted("g", 1, "c", null, "a", "me", "parted", details, 6),
+                new MemberEntries.RebuildStarted("g", 1, "c", null, "a", "me", "diverged", details, 6),
                 new MemberEntries.RebuildStarted(
                         "g",
                         1,

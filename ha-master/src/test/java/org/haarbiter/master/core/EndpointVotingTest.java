@@ -98,15 +98,15 @@ class EndpointVotingTest {
     }
 
     private void report(String master, long setIndex, List<String> healthy, List<String> checked) {
-        TreeMap<String, EndpointReport.CheckResult> findings = new TreeMap<>();
-        checked.forEach(endpoint -> findings.put(
+        TreeMap<String, EndpointReport.CheckResult> results = new TreeMap<>();
+        checked.forEach(endpoint -> results.put(
                 endpoint,
                 new EndpointReport.CheckResult(
                         healthy.contains(endpoint), healthy.contains(endpoint) ? "connected" : "refused")));
         nowMillis++;
         arbiter.recordEndpointReport(
                 master,
-                new EndpointReport(new TreeMap<>(Map.of("web", new EndpointReport.GroupResults(setIndex, findings)))),
+                new EndpointReport(new TreeMap<>(Map.of("web", new EndpointReport.GroupResults(setIndex, results)))),
                 nowNanos());
     }
 
@@ -115,7 +115,7 @@ class EndpointVotingTest {
     }
 
     private void evaluateAndCommit() {
-        commit(Objects.requireNonNull(evaluate(), "nothing is judged"));
+        commit(Objects.requireNonNull(evaluate(), "no entry was proposed"));
     }
 
     private void markAllHealthy() {

@@ -81,7 +81,7 @@ class HeartbeatResponderTest {
     }
 
     @Test
-    void roundAnswersOnlyHeartbeatsThatPrecedeIt() {
+    void roundRespondsOnlyToHeartbeatsThatPrecedeIt() {
         responder.onLeaderStarted(1, 0);
         sendHeartbeat("a", 1);
         sendHeartbeat("b", 1);
@@ -134,7 +134,7 @@ class HeartbeatResponderTest {
     }
 
     @Test
-    void commitAnswersHeartbeatsThatPrecedeItsProposal() {
+    void commitRespondsToHeartbeatsThatPrecedeItsProposal() {
         responder.onLeaderStarted(1, 0);
         sendHeartbeat("a", 1);
         responder.onProposed("g");

@@ -82,7 +82,7 @@ class PeerFuzzTest {
                     Unpooled.buffer().writeInt(greeting.length()),
                     Unpooled.copiedBuffer(greeting, StandardCharsets.UTF_8));
             channel.writeInbound(Unpooled.wrappedBuffer(input));
-            return channel.readInbound() == null ? "not whole" : "accepted";
+            return channel.readInbound() == null ? "incomplete" : "accepted";
         } catch (DecoderException e) {
             return String.valueOf(e.getMessage());
         }

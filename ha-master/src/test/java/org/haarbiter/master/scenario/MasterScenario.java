@@ -893,7 +893,7 @@ final class MasterScenario {
                 + ", required acks " + group.requiredAcks() + ", DNS shows epoch "
                 + group.dns().publishedEpoch()
                 + (group.maintenance().pause() == null ? "" : ", paused")
-                + (group.floor().isEmpty() ? "" : ", floor " + group.floor()));
+                + (group.minPosition().isEmpty() ? "" : ", min position " + group.minPosition()));
         print("members: "
                 + group.members().values().stream()
                         .map(MasterScenario::describeMember)

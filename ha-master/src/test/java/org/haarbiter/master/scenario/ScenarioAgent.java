@@ -46,7 +46,7 @@ final class ScenarioAgent {
     private long sequence;
     private long acceptedTerm;
     private long acceptedEpoch;
-    private long answeredSequence;
+    private long respondedSequence;
     private long probedAfterSequence;
     private boolean probed = true;
     private int process = 1;
@@ -178,7 +178,7 @@ final class ScenarioAgent {
                 sequence = 0;
                 acceptedTerm = 0;
                 acceptedEpoch = 0;
-                answeredSequence = 0;
+                respondedSequence = 0;
                 probedAfterSequence = 0;
             }
             case "connected" -> {
@@ -329,7 +329,7 @@ final class ScenarioAgent {
         acceptedEpoch = goal.epoch();
         stamp = goal.stamp().isAfter(stamp) ? goal.stamp() : stamp;
         leasePeers = goal.peers().names();
-        answeredSequence = sequence;
+        respondedSequence = sequence;
     }
 
     /** From now on the replica reports no contact with its source, whatever goal it obeys. */
@@ -339,7 +339,7 @@ final class ScenarioAgent {
 
     Heartbeat heartbeat() {
         if (state == ServerState.RUNNING && acceptedTerm > 0 && probed) {
-            probedAfterSequence = answeredSequence;
+            probedAfterSequence = respondedSequence;
         }
         sequence++;
         return new Heartbeat(

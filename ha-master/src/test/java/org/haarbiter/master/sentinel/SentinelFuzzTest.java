@@ -83,7 +83,7 @@ class SentinelFuzzTest {
         assertThat(errors).allMatch(DecoderException.class::isInstance);
         String outcome = !errors.isEmpty()
                 ? String.valueOf(errors.get(0).getMessage())
-                : responses == 0 ? "not whole" : "accepted";
+                : responses == 0 ? "incomplete" : "accepted";
         // What is left of a command that isn't whole; the channel says that, too.
         boolean unusedRest = channel.finishAndReleaseAll();
         return outcome;

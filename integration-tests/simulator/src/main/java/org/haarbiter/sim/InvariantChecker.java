@@ -669,7 +669,7 @@ final class InvariantChecker {
                     && !server.rebuilding
                     && !server.brokenApplier
                     && history.ackedWrites.stream().allMatch(server::contains)
-                    && coversFloor(group, server)
+                    && coversMinPosition(group, server)
                     && !primaryHasErrantWrites(group, server)
                     // What one has that can't apply it may have been promised, for all that anybody knows.
                     && group.servers.stream()
@@ -689,10 +689,10 @@ final class InvariantChecker {
     }
 
     /** False if the server lacks something that an earlier candidate had. The masters cannot know that it was never acknowledged. */
-    private boolean coversFloor(SimGroup group, SimServer server) {
+    private boolean coversMinPosition(SimGroup group, SimServer server) {
         Group committed = latestState().group(group.name);
         return committed == null
-                || group.kind.parse(server.probe().received()).covers(group.kind.parse(committed.floor()));
+                || group.kind.parse(server.probe().received()).covers(group.kind.parse(committed.minPosition()));
     }
 
     private boolean replicasHaveFullHistory(SimGroup group) {

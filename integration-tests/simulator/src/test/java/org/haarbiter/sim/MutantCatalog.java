@@ -295,9 +295,9 @@ final class MutantCatalog {
                     "return Math.max(1, replicas().size() - primaryTerm.requiredAcks());",
                     12_000),
             mutant(
-                    "the candidate need not have reached the floor position",
+                    "the candidate need not have reached the minimum position",
                     master("rules/CandidateSelector"),
-                    "c.received().covers(group.floorPosition()))",
+                    "c.received().covers(group.parsedMinPosition()))",
                     "c.received().covers(c.received()))",
                     12_000),
             mutant(

@@ -795,7 +795,7 @@ public final class MariadbEngine extends SqlEngine {
                     throw e;
                 }
                 // Keeping the received transactions matters more than the retry interval.
-                LOG.warn("{}: keeping the long reconnect interval: {}", operation, e.getMessage());
+                LOG.warn("{}: cannot shorten the reconnect interval: {}", operation, e.getMessage());
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);
             }
         } else if (sameSource) {

@@ -77,10 +77,10 @@ final class SqlHousekeeper {
      * Records whether the server responded to the latest probe. Housekeeping pauses while it does not. Probe thread
      * only.
      */
-    void setResponsive(boolean answered) {
+    void setResponsive(boolean responded) {
         boolean wasResponsive = responsive;
-        responsive = answered;
-        if (answered && !wasResponsive) {
+        responsive = responded;
+        if (responded && !wasResponsive) {
             wakeUp();
         }
     }

@@ -135,7 +135,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
                 }
             }
         } catch (IOException e) {
-            LOG.debug("looking for a starting server", e);
+            LOG.debug("checking whether the server is starting", e);
         }
     }
 

@@ -231,7 +231,7 @@ final class RedisConfigChecks {
             check(
                     "the replication account's permissions",
                     () -> checkReplicationAcl(connection, config, problems, deadlineNanos));
-            check("the settings that members must share", () -> {
+            check("the settings that must match on all members", () -> {
                 RedisConnection.check(replies.get(3));
                 configSnapshot = readConfigSnapshot(
                         info,

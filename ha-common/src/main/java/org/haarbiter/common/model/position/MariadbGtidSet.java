@@ -147,18 +147,18 @@ public final class MariadbGtidSet implements Position {
     }
 
     @Override
-    public MariadbGtidSet guaranteedPart(Collection<String> writers, Position floor) {
-        MariadbGtidSet floorSet = cast(floor);
+    public MariadbGtidSet guaranteedPart(Collection<String> writers, Position minPosition) {
+        MariadbGtidSet minSet = cast(minPosition);
         if (!writers.stream().allMatch(writer -> SERVER.matcher(writer).matches())) {
             return this;
         }
         TreeMap<Long, TreeMap<Long, Long>> guaranteed = new TreeMap<>();
         sequences.forEach((domain, servers) -> {
-            Map<Long, Long> floorServers = floorSet.sequences.getOrDefault(domain, new TreeMap<>());
+            Map<Long, Long> minServers = minSet.sequences.getOrDefault(domain, new TreeMap<>());
             servers.forEach((server, sequence) -> {
                 long lastSequence = writers.contains(Long.toString(server))
                         ? sequence
-                        : Math.min(sequence, floorServers.getOrDefault(server, 0L));
+                        : Math.min(sequence, minServers.getOrDefault(server, 0L));
                 if (lastSequence > 0) {
                     guaranteed.computeIfAbsent(domain, d -> new TreeMap<>()).put(server, lastSequence);
                 }

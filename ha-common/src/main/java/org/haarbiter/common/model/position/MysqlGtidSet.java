@@ -227,8 +227,8 @@ public final class MysqlGtidSet implements Position {
     }
 
     @Override
-    public MysqlGtidSet guaranteedPart(Collection<String> writers, Position floor) {
-        MysqlGtidSet difference = minus(floor);
+    public MysqlGtidSet guaranteedPart(Collection<String> writers, Position minPosition) {
+        MysqlGtidSet difference = minus(minPosition);
         TreeMap<String, List<Range>> foreign = new TreeMap<>(difference.sources());
         for (String writer : writers) {
             String uuid = writer.toLowerCase(java.util.Locale.ROOT);

@@ -77,16 +77,16 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
     }
 
     /**
-     * The part of this history that may have been acknowledged to clients: the floor, plus the transactions of the
+     * The part of this history that may have been acknowledged to clients: the minimum position, plus the transactions of the
      * given writers. The rest has another origin, such as a statement on a replica or another replication channel.
      * Engines whose positions do not identify the writer return the whole history.
      *
      * @param writers the persistent identities of the servers that may have accepted writes. If any is not valid in a
      *     position, the whole history is returned
-     * @param floor the position known to be guaranteed before these servers accepted writes
-     * @throws IllegalArgumentException if the floor is of a different kind
+     * @param minPosition the position known to be guaranteed before these servers accepted writes
+     * @throws IllegalArgumentException if the minimum position is of a different kind
      */
-    default Position guaranteedPart(Collection<String> writers, Position floor) {
+    default Position guaranteedPart(Collection<String> writers, Position minPosition) {
         return this;
     }
 

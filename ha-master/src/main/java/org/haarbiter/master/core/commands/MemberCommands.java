@@ -61,7 +61,7 @@ final class MemberCommands {
                         + " --reason ...)");
             }
         }
-        String floor = group.floor();
+        String minPosition = group.minPosition();
         int otherReplicas = group.replicas().size() - (member.status() == MembershipStatus.IN_SYNC ? 1 : 0);
         if (member.status() == MembershipStatus.IN_SYNC && group.isLosslessByAcks()) {
             ReceivedReport primary = snapshot.reportOf(group.primary());
@@ -78,14 +78,14 @@ final class MemberCommands {
                         + ", and without " + name + " the group has " + otherReplicas
                         + " replica(s) (stop the server of " + name + " first)");
             }
-            floor = primary.report().received();
+            minPosition = primary.report().received();
         }
         return CommandOutcome.accepted(
                 new MemberEntries.MemberRemoved(
                         group.name(),
                         group.epoch(),
                         name,
-                        floor,
+                        minPosition,
                         command.actor(),
                         command.reason(),
                         snapshot.timestampMillis()),
@@ -167,7 +167,7 @@ final class MemberCommands {
                                 command.actor(),
                                 command.reason(),
                                 snapshot.timestampMillis()),
-                        command.member() + " may serve again once it is verified to have no errant transactions")
+                        command.member() + " may return to service once it is verified to have no errant transactions")
                 : CommandOutcome.rejected(
                         command.member() + " of group '" + group.name() + "' is not fenced by an operator (hactl why "
                                 + group.name() + " shows why it is out of sync)");

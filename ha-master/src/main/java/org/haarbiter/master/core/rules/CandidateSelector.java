@@ -152,7 +152,7 @@ public final class CandidateSelector {
                     oldPrimary,
                     targetPosition(oldPrimary, sealing),
                     sealed,
-                    "its own history contains every write it acknowledged");
+                    "its data still contains every write it acknowledged");
         }
         for (ReceivedReport lastReport : LosslessProof.mostAdvanced(snapshot, sealed)) {
             if (CandidateFilter.isEligible(snapshot, lastReport, sealing)) {
@@ -194,7 +194,7 @@ public final class CandidateSelector {
         List<ReceivedReport> complete = proofGap != null
                 ? List.of()
                 : candidates.stream()
-                        .filter(c -> c.received().covers(group.floorPosition()))
+                        .filter(c -> c.received().covers(group.parsedMinPosition()))
                         .toList();
         if (!complete.isEmpty()) {
             ReceivedReport best = CandidateRanking.best(snapshot, complete);
@@ -217,7 +217,7 @@ public final class CandidateSelector {
                     oldPrimary,
                     oldPrimary.received(),
                     sealed,
-                    "its own history contains every write it acknowledged");
+                    "its data still contains every write it acknowledged");
         }
         ReceivedReport newest = LosslessProof.mostAdvancedOfAll(snapshot, sealing);
         if (newest != null) {
@@ -310,7 +310,7 @@ public final class CandidateSelector {
                                 oldPrimary,
                                 oldPrimary.received(),
                                 sealed,
-                                "it is back, and its own history is the most advanced")
+                                "it is running again, and is the most advanced")
                         : new Block(
                                 candidates.stream()
                                         .map(candidate -> String.valueOf(snapshot.lagLimitViolation(candidate)))
@@ -369,7 +369,7 @@ public final class CandidateSelector {
                         oldPrimary,
                         oldPrimary.received(),
                         sealed,
-                        "no replica could be promoted, and it is back")
+                        "no replica could be promoted, and it is running again")
                 : new Block(
                         noCandidateReason(sealed) + describeRestores(snapshot, sealed),
                         Remedy.manualRecovery(snapshot));

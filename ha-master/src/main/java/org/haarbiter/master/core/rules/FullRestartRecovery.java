@@ -103,7 +103,7 @@ final class FullRestartRecovery {
                 ReceivedReport survivor = survivorPossiblyAhead(snapshot, best, eligible);
                 if (survivor != null) {
                     return new Block(
-                            group.primary() + " came back empty, and it is unknown whether "
+                            group.primary() + " restarted with no data, and it is unknown whether "
                                     + best.report().member() + ", which was restarted, has all data of "
                                     + survivor.report().member(),
                             Remedy.manualRecovery(snapshot));
@@ -111,7 +111,7 @@ final class FullRestartRecovery {
                 ReceivedReport ahead = aheadOfLaggingCandidate(snapshot, best, nonEmpty);
                 if (ahead != null) {
                     return new Block(
-                            group.primary() + " came back empty, "
+                            group.primary() + " restarted with no data, "
                                     + best.report().member()
                                     + " is beyond the lag limit, and "
                                     + ahead.report().member()
@@ -126,7 +126,7 @@ final class FullRestartRecovery {
                         best,
                         best.received(),
                         sealed,
-                        group.primary() + " came back empty, and "
+                        group.primary() + " restarted with no data, and "
                                 + best.report().member() + " has the newest data that survived the restarts; it "
                                 + describeLoss(best.report().eligibility().lostMillis()));
             }
@@ -172,7 +172,7 @@ final class FullRestartRecovery {
     private static Verdict afterRollback(
             GroupSnapshot snapshot, Phase.Sealing sealing, ReceivedReport oldPrimary, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
-        String message = group.primary() + " came back with older data, as after a restore from a snapshot";
+        String message = group.primary() + " restarted with older data, as after a restore from a snapshot";
         if (sealed.size() < group.replicas().size()) {
             return new Block(message + ": waiting until all its replicas are sealed", Remedy.manualRecovery(snapshot));
         }

@@ -39,7 +39,7 @@ final class IsolatedPrimaryRule {
         long blockedMillis = Math.max(
                 primary.report().waitingMillis(),
                 shortfallNanos == Long.MAX_VALUE ? 0 : (snapshot.nowNanos() - shortfallNanos) / 1_000_000);
-        String cause = "no replica receives from " + group.primary() + ", whose commits have been blocked for "
+        String cause = "no replica is receiving data from " + group.primary() + ", whose commits have been blocked for "
                 + blockedMillis + " ms";
         int timeoutMillis = snapshot.timeouts().waits().syncReplicaTimeoutMillis();
         if (blockedMillis < timeoutMillis) {

@@ -59,8 +59,7 @@ public final class LogRecovery {
             return new Block(
                     message + "; the masters wait two lease periods to rule out that other masters manage the group",
                     new Remedy(
-                            "Wait: the masters normally catch up automatically. If this persists, other masters respond to the"
-                                    + " agents: remove either those or these from the agents' settings.",
+                            "Wait: the masters normally catch up automatically. If this persists, the agents also report to another arbiter cluster: remove one cluster from the agents' settings.",
                             ""));
         }
         ReceivedReport primary = snapshot.reportOf(newest.primary());

@@ -48,7 +48,7 @@ final class LosslessProof {
                 continue;
             }
             Position writes = group.acknowledgedPart(lastReport.received());
-            if (!group.floorPosition().covers(writes)
+            if (!group.parsedMinPosition().covers(writes)
                     && sealed.stream().noneMatch(replica -> replica.received().covers(writes))) {
                 return member.name();
             }
@@ -179,7 +179,7 @@ final class LosslessProof {
                         && (trustsOwnHistory(snapshot, primary)
                                 || (group.isLosslessByAcks() && proofGap(snapshot, sealed) == null))
                         && coversAll(snapshot, primary.received(), sealed)
-                        && primary.received().covers(group.floorPosition())
+                        && primary.received().covers(group.parsedMinPosition())
                 ? primary
                 : null;
     }
@@ -207,7 +207,7 @@ final class LosslessProof {
                     || !(lastReport.report().historyComplete() || positionsConclusive)
                     || !CandidateFilter.isEligibleAgain(snapshot, lastReport, sealing)
                     || !coversAll(snapshot, lastReport.received(), sealed)
-                    || !lastReport.received().covers(group.floorPosition())) {
+                    || !lastReport.received().covers(group.parsedMinPosition())) {
                 continue;
             }
             boolean lastWriter =
@@ -257,7 +257,7 @@ final class LosslessProof {
                 .stream()
                         .filter(lastReport -> CandidateFilter.isEligible(snapshot, lastReport, sealing)
                                 && coversLostWrites(group, lastReport.received(), all)
-                                && lastReport.received().covers(group.floorPosition()))
+                                && lastReport.received().covers(group.parsedMinPosition()))
                         .toList();
         return newest.isEmpty() ? null : CandidateRanking.best(snapshot, newest);
     }
@@ -314,11 +314,11 @@ final class LosslessProof {
      */
     static List<ReceivedReport> onCurrentHistory(GroupSnapshot snapshot, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
-        Position floor = group.floorPosition();
+        Position minPosition = group.parsedMinPosition();
         Position newest = snapshot.positions().newest();
         List<ReceivedReport> onCurrentHistory = sealed.stream()
                 .filter(r ->
-                        shareHistory(floor, r.received()) || (newest != null && shareHistory(newest, r.received())))
+                        shareHistory(minPosition, r.received()) || (newest != null && shareHistory(newest, r.received())))
                 .toList();
         return onCurrentHistory.isEmpty() ? sealed : onCurrentHistory;
     }

@@ -36,8 +36,8 @@ final class PeerLeaseRule {
         if (desiredPeers.isEmpty() || desiredPeers.equals(group.peers())) {
             return new Skip(
                     group.peers().isEmpty()
-                            ? "without masters, " + group.primary() + " would be fenced"
-                            : "without masters, " + group.primary() + " stays writable while the agents of "
+                            ? "if quorum is lost, " + group.primary() + " would be fenced"
+                            : "if quorum is lost, " + group.primary() + " stays writable while the agents of "
                                     + String.join(", ", group.peers()) + " renew its lease");
         }
         return new Fire(

@@ -67,7 +67,7 @@ final class PrimaryUnreachableRule {
                     snapshot.nowNanos() - Math.max(lastReport.since().receivedNanos(), snapshot.leaseEndNanos(primary));
             if (idleNanos < snapshot.heartbeatTimeoutNanos(primary)) {
                 return new Block(cause + "; but replica " + replica.name()
-                        + " still receives from its server, so only its agent may have failed");
+                        + " still receives data from its server, so only its agent may have failed");
             }
         }
         return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);

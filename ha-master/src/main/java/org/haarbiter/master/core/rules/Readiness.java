@@ -170,10 +170,10 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         if (primaryWritable && !lastReport.isReplicating() && !snapshot.replicasAttaching()) {
             return lastReport.report().receiving()
                     ? name + ": its applier is stopped"
-                    : name + ": it is not receiving from " + snapshot.adopted().primary();
+                    : name + ": it is not receiving data from " + snapshot.adopted().primary();
         }
         Group group = snapshot.adopted();
-        if (isolated && !lastReport.received().covers(group.floorPosition())) {
+        if (isolated && !lastReport.received().covers(group.parsedMinPosition())) {
             return name + ": it is missing transactions that " + group.primary() + " had when it became the primary";
         }
         return group.durability() == Durability.BOUNDED ? snapshot.lagLimitViolation(lastReport) : null;

@@ -74,7 +74,7 @@ public enum Rule {
     SWITCH_SCHEDULED(
             "A scheduled switchover starts at its scheduled time, and is cancelled if it cannot start within ten minutes.",
             SwitchoverInitiator::checkScheduled),
-    DECREASE_ACKS("Before commits may wait for fewer acknowledgements, the log says so.", SemiSyncRules::checkDecrease),
+    DECREASE_ACKS("Before commits may wait for fewer acknowledgements, the log records the change.", SemiSyncRules::checkDecrease),
     SYNC_REPLICAS_LOST(
             "When too few sync replicas are left, the required acks are lowered; to zero only if the group's policy allows it.",
             SemiSyncRules::check),
@@ -88,7 +88,7 @@ public enum Rule {
             "A fenced Redis member with writes that the primary is missing saves its data and does a full resync.",
             MembershipRules::checkResync),
     UPDATE_LEASE_PEERS(
-            "Without masters, a primary needs a lease from every electable member; the log records these peers before they take effect.",
+            "If quorum is lost, a primary needs a lease from every electable member; the log records these peers before they take effect.",
             PeerLeaseRule::check),
     INCREASE_ACKS(
             "Once the primary requires more acks, the log records that, and the lossless proof may rely on it.",

@@ -64,14 +64,14 @@ final class StalledPromotion {
         Group group = snapshot.adopted();
         return sealing.trigger() == Trigger.CANDIDATE_LOST
                 && lastReport.report().member().equals(group.primary())
-                && !lastReport.applied().covers(group.floorPosition())
+                && !lastReport.applied().covers(group.parsedMinPosition())
                 && readyAlternative(snapshot, lastReport) != null;
     }
 
     /** Another member that has applied everything that a primary needs; null if there is none. */
     private static @Nullable String readyAlternative(GroupSnapshot snapshot, ReceivedReport candidate) {
         Group group = snapshot.adopted();
-        Position floor = group.floorPosition();
+        Position minPosition = group.parsedMinPosition();
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
             if (lastReport != null
@@ -79,7 +79,7 @@ final class StalledPromotion {
                     && snapshot.isInState(ServerState.RUNNING, member.name())
                     && EligibilityCheck.isElectable(snapshot, member)
                     && !lastReport.report().rebuilding()
-                    && lastReport.applied().covers(floor)
+                    && lastReport.applied().covers(minPosition)
                     && lastReport.applied().covers(group.committedPart(candidate.received()))) {
                 return member.name();
             }

@@ -58,7 +58,7 @@ public record Group(
      *     since stays fenced
      * @param requiredAcks a lower bound on the acks that each commit of the primary has waited for; 0 if unknown. The
      *     lossless proof relies on this number
-     * @param floor the position that every candidate of a lossless group must have: the last candidate's position when
+     * @param minPosition the position that every candidate of a lossless group must have: the last candidate's position when
      *     it was selected. Otherwise a write that only the last candidate had would be lost if it died before
      *     replicating it
      * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every list
@@ -71,7 +71,7 @@ public record Group(
             String primary,
             String primaryInstance,
             int requiredAcks,
-            String floor,
+            String minPosition,
             SortedSet<String> peers,
             String unmanagedAcks) {
         /** Copies the collection. */
@@ -142,14 +142,14 @@ public record Group(
         return primaryTerm.requiredAcks();
     }
 
-    /** See {@link PrimaryTerm#floor}. */
-    public String floor() {
-        return primaryTerm.floor();
+    /** See {@link PrimaryTerm#minPosition}. */
+    public String minPosition() {
+        return primaryTerm.minPosition();
     }
 
-    /** {@link #floor}, parsed. */
-    public Position floorPosition() {
-        return positionKind.parse(primaryTerm.floor());
+    /** {@link #minPosition}, parsed. */
+    public Position parsedMinPosition() {
+        return positionKind.parse(primaryTerm.minPosition());
     }
 
     /** See {@link PrimaryTerm#peers}. */
@@ -374,10 +374,10 @@ public record Group(
         return with(builder -> builder.peers = newPeers);
     }
 
-    Group withPrimary(String newPrimary, String instance, int newRequiredAcks, String newFloor, Phase newPhase) {
+    Group withPrimary(String newPrimary, String instance, int newRequiredAcks, String newMinPosition, Phase newPhase) {
         return with(builder -> {
             if (!newPrimary.equals(primaryTerm.primary())) {
-                // The new floor has the old primary's acknowledged writes, or their loss was accepted.
+                // The new minimum position has the old primary's acknowledged writes, or their loss was accepted.
                 builder.unmanagedAcks = "";
             }
             builder.primary = newPrimary;
@@ -385,7 +385,7 @@ public record Group(
             builder.downtimes = downtimesWithout(newPrimary);
             builder.primaryInstance = instance;
             builder.requiredAcks = newRequiredAcks;
-            builder.floor = newFloor;
+            builder.minPosition = newMinPosition;
             builder.phase = newPhase;
         });
     }
@@ -405,9 +405,9 @@ public record Group(
      * The group without a member and all records about it. The member remains a lease peer until the primary's agent
      * has confirmed a new list.
      *
-     * @param newFloor the position that every later candidate of a lossless group must have
+     * @param newMinPosition the position that every later candidate of a lossless group must have
      */
-    Group withoutMember(String name, String newFloor) {
+    Group withoutMember(String name, String newMinPosition) {
         TreeMap<String, Member> remaining = new TreeMap<>(members);
         remaining.remove(name);
         return with(builder -> {
@@ -415,7 +415,7 @@ public record Group(
             builder.downtimes = downtimesWithout(name);
             builder.serving = dns.serving().without(name);
             builder.overrides = maintenance.overrides().withFenced(name, null);
-            builder.floor = newFloor;
+            builder.minPosition = newMinPosition;
             builder.membership = history.membership().withRemoved(name, true);
         });
     }
@@ -501,18 +501,18 @@ public record Group(
     /** The part of a member's history that may have been confirmed to clients. */
     public Position committedPart(Position position) {
         return history.writerHistory().isKnown()
-                ? position.guaranteedPart(history.writerHistory().writers(), floorPosition())
+                ? position.guaranteedPart(history.writerHistory().writers(), parsedMinPosition())
                 : position;
     }
 
     /**
      * The part of a member's history that may have been acknowledged, if the group is {@link #isLosslessByAcks}. Each
-     * candidate selection proved that {@link #floor} contains the writes that earlier primaries acknowledged, or an
-     * operator accepted the loss. So only the latest primary's writes count beyond the floor.
+     * candidate selection proved that {@link #minPosition} contains the writes that earlier primaries acknowledged, or an
+     * operator accepted the loss. So only the latest primary's writes count beyond the minimum position.
      */
     public Position acknowledgedPart(Position position) {
         return history.writerHistory().isKnown()
-                ? position.guaranteedPart(history.writerHistory().newestWriter(), floorPosition())
+                ? position.guaranteedPart(history.writerHistory().newestWriter(), parsedMinPosition())
                 : position;
     }
 

@@ -12,7 +12,7 @@ final class GroupBuilder {
     String primary;
     String primaryInstance;
     int requiredAcks;
-    String floor;
+    String minPosition;
     Phase phase;
     SortedMap<String, Member> members;
     SortedSet<String> peers;
@@ -38,7 +38,7 @@ final class GroupBuilder {
         this.primary = original.primaryTerm().primary();
         this.primaryInstance = original.primaryTerm().primaryInstance();
         this.requiredAcks = original.primaryTerm().requiredAcks();
-        this.floor = original.primaryTerm().floor();
+        this.minPosition = original.primaryTerm().minPosition();
         this.phase = original.phase();
         this.members = original.members();
         this.peers = original.primaryTerm().peers();
@@ -62,7 +62,7 @@ final class GroupBuilder {
                 original.positionKind(),
                 policy,
                 epoch,
-                new Group.PrimaryTerm(primary, primaryInstance, requiredAcks, floor, peers, unmanagedAcks),
+                new Group.PrimaryTerm(primary, primaryInstance, requiredAcks, minPosition, peers, unmanagedAcks),
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),

@@ -59,10 +59,10 @@ public final class MemberEntries {
          *
          * @param instance the primary's server process
          * @param requiredAcks how many acks the primary's commits are known to have waited for
-         * @param floor the primary's position. How earlier commits were acknowledged is unknown, so every later
+         * @param minPosition the primary's position. How earlier commits were acknowledged is unknown, so every later
          *     candidate of a lossless group must have this position
          */
-        public record InitialPrimary(String primary, String instance, int requiredAcks, String floor) {}
+        public record InitialPrimary(String primary, String instance, int requiredAcks, String minPosition) {}
 
         /**
          * The maintenance state that survives a recovery. A scheduled switchover is dropped, because it may already
@@ -102,7 +102,7 @@ public final class MemberEntries {
                             initial.primary(),
                             initial.instance(),
                             initial.requiredAcks(),
-                            initial.floor(),
+                            initial.minPosition(),
                             new TreeSet<>(),
                             ""),
                     new Phase.Promoting(""),
@@ -313,12 +313,12 @@ public final class MemberEntries {
     /**
      * An operator has permanently removed a member.
      *
-     * @param floor the position that every later candidate must have; it contains everything that the member may have
+     * @param minPosition the position that every later candidate must have; it contains everything that the member may have
      *     acknowledged
      */
     @LogEntry.Kind("member-removed")
     public record MemberRemoved(
-            String group, long epoch, String member, String floor, String actor, String reason, long timestampMillis)
+            String group, long epoch, String member, String minPosition, String actor, String reason, long timestampMillis)
             implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -330,7 +330,7 @@ public final class MemberEntries {
                 return state;
             }
             return state.with(
-                    current.withoutMember(member, floor),
+                    current.withoutMember(member, minPosition),
                     event(
                             index,
                             this,
@@ -488,7 +488,7 @@ public final class MemberEntries {
                             current.epoch(),
                             "member-unfenced",
                             actor,
-                            member + " may serve again: " + reason,
+                            member + " may return to service: " + reason,
                             details("member", member)));
         }
     }

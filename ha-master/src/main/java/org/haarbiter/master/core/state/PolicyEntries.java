@@ -144,7 +144,7 @@ public final class PolicyEntries {
                             epoch,
                             "peers-changed",
                             "arbiter",
-                            "without masters, " + current.primary() + " stays writable while the agents of " + names
+                            "if quorum is lost, " + current.primary() + " stays writable while the agents of " + names
                                     + " renew its lease",
                             details("peers", names)));
         }

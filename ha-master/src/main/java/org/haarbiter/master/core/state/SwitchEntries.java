@@ -359,10 +359,10 @@ public final class SwitchEntries {
                 next = next.withMember(current.primaryMember().withStatus(MembershipStatus.OUT_OF_SYNC));
                 next = next.withMember(next.member(candidate).withStatus(MembershipStatus.IN_SYNC));
             }
-            String floor = current.committedPart(current.positionKind().parse(targetPosition))
+            String minPosition = current.committedPart(current.positionKind().parse(targetPosition))
                     .toString();
             next = next.withPrimary(
-                            candidate, instance, current.requiredAcks(), floor, new Phase.Promoting(targetPosition))
+                            candidate, instance, current.requiredAcks(), minPosition, new Phase.Promoting(targetPosition))
                     .withWriterHistory(current.history().writerHistory().withCandidate(writerId, diverged));
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.

@@ -80,7 +80,7 @@ final class AccountChecks {
                 + "'), PRIVILEGE_TYPE, NULL) SEPARATOR ', ') AS strong FROM"
                 + " (SELECT GRANTEE, PRIVILEGE_TYPE, IS_GRANTABLE, '' AS TABLE_SCHEMA FROM information_schema.USER_PRIVILEGES"
                 + " UNION ALL SELECT GRANTEE, PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA FROM information_schema.SCHEMA_PRIVILEGES)"
-                + " each_right GROUP BY GRANTEE ORDER BY GRANTEE";
+                + " each_privilege GROUP BY GRANTEE ORDER BY GRANTEE";
     }
 
     /** Reads the accounts and their privileges. Reports a problem if the agent's account sees only itself. */
@@ -157,7 +157,7 @@ final class AccountChecks {
                                         "default_roles")
                                 + unionSelect(
                                         grantee("User", "Host"), "'login', plugin, ssl_type, account_locked", "user"))
-                + ") each_right GROUP BY GRANTEE;SELECT COUNT(*) FROM mysql.user WHERE User="
+                + ") each_privilege GROUP BY GRANTEE;SELECT COUNT(*) FROM mysql.user WHERE User="
                 + SqlLiterals.quote(replicationUser)
                 + " AND max_questions + max_updates + max_connections + max_user_connections > 0"
                 + (dialect == SqlDialect.MARIADB ? "" : ";SELECT component_urn FROM mysql.component");

@@ -283,7 +283,7 @@ public final class MysqlEligibilityChecks {
                     Problem.critical(
                             ProblemCode.SERVER_MODE_UNSUPPORTED,
                             "The server is configured for Group Replication (group_replication_group_name is set), which elects its own primary.",
-                            "Stop this agent. If the server has left its group for good, run: UNINSTALL PLUGIN group_replication"));
+                            "Stop this agent. If the server has permanently left its group, run: UNINSTALL PLUGIN group_replication"));
         }
     }
 

@@ -148,7 +148,7 @@ public final class RebuildCoordinator {
         Position lost = kind.parse(before.applied()).lostIn(kind.parse(after.applied()));
         if (!lost.isEmpty()) {
             LOG.error(
-                    "the binary log was reset while the server was writable: {} is missing from its position",
+                    "the binary log was reset while the server was writable: {} is missing from its GTID position",
                     lost.abbreviated());
             try {
                 marker.writeLogReset();
