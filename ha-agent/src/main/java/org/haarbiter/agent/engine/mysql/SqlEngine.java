@@ -259,7 +259,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             return observer.toObservation(
                     server,
                     commands.tryRun(
-                            "SET @was_open = NOT @@global.read_only;" + readOnlySql() + ";" + observer.fullProbeSql(),
+                            "SET @was_writable = NOT @@global.read_only;" + readOnlySql() + ";" + observer.fullProbeSql(),
                             deadline),
                     2);
         } catch (MysqlException e) {
@@ -274,7 +274,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             long recoveryDeadline = System.nanoTime() + 1_500_000_000L;
             // A server that was already read-only must stay so. After a reconnect the variable is unset, with the same
             // effect.
-            if (commands.run(operation, "SELECT @was_open", recoveryDeadline)
+            if (commands.run(operation, "SELECT @was_writable", recoveryDeadline)
                     .get(0)
                     .text(0, 0)
                     .equals("1")) {

@@ -78,7 +78,7 @@ public final class EligibilityCheck {
     public static @Nullable String forbiddenReason(GroupSnapshot snapshot, Member member) {
         String name = member.name();
         if (!isAllowedBySettings(snapshot, member)) {
-            return "settings forbid its promotion (the agent's electable, or replica-priority in Redis)";
+            return "settings forbid its promotion ('electable' in the agent's settings, or replica-priority in Redis)";
         }
         if (snapshot.adopted().isOutOfService(name)) {
             return "it is out of service (hactl unfence " + snapshot.adopted().name() + " " + name

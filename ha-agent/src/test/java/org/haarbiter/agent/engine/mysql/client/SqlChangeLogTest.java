@@ -10,7 +10,7 @@ class SqlChangeLogTest {
     @Test
     void ignoresQueriesAndSessionSettings() {
         assertThat(SqlChangeLog.changes(ReconnectingMysqlConnection.INIT_SQL + ";" + SqlConfigReader.SQL
-                        + "; DO 0;SET @was_open = NOT @@global.read_only;"))
+                        + "; DO 0;SET @was_writable = NOT @@global.read_only;"))
                 .isEmpty();
         assertThat(SqlChangeLog.changes("SELECT 'a;KILL 1'")).isEmpty();
     }
