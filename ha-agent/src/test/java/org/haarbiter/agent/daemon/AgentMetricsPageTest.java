@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.prometheus.client.Collector.MetricFamilySamples.Sample;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
@@ -13,6 +13,7 @@ import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.docs.MetricsPage;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.ratelimit.RejectionMetrics;
 import org.haarbiter.common.settings.Timing;
 import org.junit.jupiter.api.Test;
@@ -20,7 +21,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The page of metrics says what an agent really exports. */
 class AgentMetricsPageTest {
-    private static final long TIMEOUT_NANOS = 60_000_000_000L;
 
     @Test
     void referenceMatchesExportedMetrics(@TempDir Path directory) throws Exception {
@@ -36,12 +36,9 @@ class AgentMetricsPageTest {
                 List.of(new HostPort("127.0.0.1", 1)),
                 null,
                 WatchdogReporter.none())) {
-            long start = System.nanoTime();
             // No master listens at that address, which the agent reports as a problem.
-            while (problems(node).isEmpty()) {
-                assertThat(System.nanoTime() - start).isLessThan(TIMEOUT_NANOS);
-                LockSupport.parkNanos(10_000_000);
-            }
+            Eventually.await("the agent reports a problem", Duration.ofSeconds(60))
+                    .until(() -> !problems(node).isEmpty());
             assertThat(problems(node)).singleElement().satisfies(sample -> {
                 assertThat(sample.labelValues).containsExactly("members", "a", "MASTER_LINK_DOWN", "warning");
                 assertThat(sample.value).isEqualTo(1);

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -21,6 +20,7 @@ import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.settings.Timing;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -141,10 +141,6 @@ class AgentSupervisorTest {
     }
 
     private static void await(BooleanSupplier condition) {
-        long start = System.nanoTime();
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime() - start).isLessThan(TIMEOUT.toNanos());
-            LockSupport.parkNanos(5_000_000);
-        }
+        Eventually.await("the condition holds", TIMEOUT).until(condition::getAsBoolean);
     }
 }

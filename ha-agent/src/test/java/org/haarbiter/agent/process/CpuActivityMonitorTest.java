@@ -3,13 +3,14 @@ package org.haarbiter.agent.process;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
-import java.util.concurrent.locks.LockSupport;
+import java.time.Duration;
+import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.Test;
 
 class CpuActivityMonitorTest {
     private static final int PROBE_TIMEOUT_MILLIS = 300;
     private static final int BUSY_TIMEOUT_MILLIS = 10_000;
-    private static final long TIMEOUT_NANOS = 30_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     @Test
     void busyProcessGetsLongerTimeout() throws IOException {
@@ -19,9 +20,8 @@ class CpuActivityMonitorTest {
             long startNanos = System.nanoTime();
             monitor.onRequest(busy, startNanos);
             long before = busy.cpuMillis();
-            while (busy.cpuMillis() < before + 100 && System.nanoTime() - startNanos < TIMEOUT_NANOS) {
-                LockSupport.parkNanos(5_000_000);
-            }
+            Eventually.await("the process has used 100 ms of CPU time", TIMEOUT)
+                    .until(() -> busy.cpuMillis() >= before + 100);
             // Judged as if it had been silent for a second, of which it worked a tenth.
             assertThat(monitor.timeoutMillis(
                             busy, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, startNanos + 1_000_000_000L))
@@ -39,9 +39,7 @@ class CpuActivityMonitorTest {
             long startNanos = System.nanoTime();
             monitor.onRequest(stopped, startNanos);
             new ProcessBuilder("kill", "-STOP", Long.toString(process.pid())).start();
-            while (!stopped.isStopped() && System.nanoTime() - startNanos < TIMEOUT_NANOS) {
-                LockSupport.parkNanos(1_000_000);
-            }
+            Eventually.await("the process is stopped", TIMEOUT).until(stopped::isStopped);
             assertThat(monitor.timeoutMillis(
                             stopped, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, startNanos + 1_000_000))
                     .isEqualTo(PROBE_TIMEOUT_MILLIS);

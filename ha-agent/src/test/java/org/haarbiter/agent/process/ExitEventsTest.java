@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.time.Duration;
+import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 
 class ExitEventsTest {
-    private static final long TIMEOUT_NANOS = 10_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final int PID = 4711;
 
     private static ByteBuffer datagram(int eventType, int tgid) {
@@ -73,11 +75,7 @@ class ExitEventsTest {
                 unrelated.destroyForcibly().waitFor();
                 assertThat(events.pollExit()).isFalse();
                 watched.destroyForcibly();
-                long deadline = System.nanoTime() + TIMEOUT_NANOS;
-                while (!events.pollExit()) {
-                    assertThat(System.nanoTime()).isLessThan(deadline);
-                    Thread.onSpinWait();
-                }
+                Eventually.await("the exit event arrives", TIMEOUT).until(events::pollExit);
             } finally {
                 watched.destroyForcibly();
                 unrelated.destroyForcibly();

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,9 +22,8 @@ class FilePermissionsTest {
         Process server = new ProcessBuilder("setpriv", "--reuid=" + NOBODY, "--clear-groups", "sleep", "60").start();
         try {
             int pid = (int) server.pid();
-            while (!Files.readString(Path.of("/proc/" + pid + "/comm")).startsWith("sleep")) {
-                Thread.onSpinWait();
-            }
+            Eventually.await("the process runs sleep", Duration.ofSeconds(60))
+                    .until(() -> Files.readString(Path.of("/proc/" + pid + "/comm")).startsWith("sleep"));
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
             assertThat(FilePermissions.checkWriteAccess(pid, directory))
                     .isEqualTo(new FilePermissions.Denial(

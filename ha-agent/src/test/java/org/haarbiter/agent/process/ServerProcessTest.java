@@ -16,6 +16,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -25,12 +26,13 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.Niceness;
+import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class ServerProcessTest {
-    private static final long TIMEOUT_NANOS = 10_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
     @Test
     void watchReportsKilledProcessOnce() throws Exception {
@@ -61,17 +63,13 @@ class ServerProcessTest {
     void stoppedProcessIsAliveAndKillable() throws Exception {
         Process child = new ProcessBuilder("sh", "-c", "kill -STOP $$").start();
         try (ServerProcess process = ServerProcess.of((int) child.pid())) {
-            long deadline = System.nanoTime() + TIMEOUT_NANOS;
-            while (!Files.readString(Path.of("/proc/" + child.pid() + "/stat")).contains(") T ")) {
-                assertThat(System.nanoTime()).isLessThan(deadline);
-                Thread.onSpinWait();
-            }
+            Eventually.await("the process is stopped", TIMEOUT)
+                    .until(() -> Files.readString(Path.of("/proc/" + child.pid() + "/stat"))
+                            .contains(") T "));
             assertThat(process.pollExit()).isNull();
             process.kill();
-            while (process.pollExit() == null) {
-                assertThat(System.nanoTime()).isLessThan(deadline);
-                Thread.onSpinWait();
-            }
+            Eventually.await("the process has exited", TIMEOUT)
+                    .until(() -> process.pollExit() != null);
         } finally {
             child.destroyForcibly();
         }
@@ -146,10 +144,8 @@ class ServerProcessTest {
                 .directory(directory.toFile())
                 .start();
         try {
-            long deadline = System.nanoTime() + TIMEOUT_NANOS;
-            while (locator.findByDataDirectory() != server.pid()) {
-                assertThat(System.nanoTime()).isLessThan(deadline);
-            }
+            Eventually.await("the locator finds the server", TIMEOUT)
+                    .until(() -> locator.findByDataDirectory() == server.pid());
             Path pidFile = Files.writeString(directory.resolve("pid"), other.pid() + "\n");
             assertThat(locator.findByPidFile(pidFile.toString())).isEqualTo(-1);
             Files.writeString(pidFile, server.pid() + "\n");
@@ -172,14 +168,14 @@ class ServerProcessTest {
                 byte[] bytes = new byte[10];
                 long start = System.nanoTime();
                 assertThat(socket.read(bytes, 0, 10, start + 20_000_000)).isZero();
-                assertThat(System.nanoTime() - start).isBetween(19_000_000L, TIMEOUT_NANOS);
+                assertThat(System.nanoTime() - start).isBetween(19_000_000L, TIMEOUT.toNanos());
                 try (var accepted = listener.accept()) {
                     accepted.write(java.nio.ByteBuffer.wrap(new byte[] {7}));
-                    assertThat(socket.read(bytes, 0, 10, System.nanoTime() + TIMEOUT_NANOS))
+                    assertThat(socket.read(bytes, 0, 10, System.nanoTime() + TIMEOUT.toNanos()))
                             .isEqualTo(1);
                     assertThat(bytes[0]).isEqualTo((byte) 7);
                 }
-                assertThatThrownBy(() -> socket.read(bytes, 0, 10, System.nanoTime() + TIMEOUT_NANOS))
+                assertThatThrownBy(() -> socket.read(bytes, 0, 10, System.nanoTime() + TIMEOUT.toNanos()))
                         .isInstanceOf(java.io.EOFException.class);
             }
         }

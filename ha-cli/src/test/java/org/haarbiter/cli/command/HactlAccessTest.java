@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -29,13 +30,13 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.logging.Logger;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.time.Ticker;
@@ -373,11 +374,9 @@ class HactlAccessTest {
     }
 
     private static void await(BooleanSupplier condition) {
-        long start = System.nanoTime();
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime() - start).isLessThan(60_000_000_000L);
-            LockSupport.parkNanos(50_000_000);
-        }
+        Eventually.await("the condition holds", Duration.ofSeconds(60))
+                .pollInterval(Duration.ofMillis(50))
+                .until(condition::getAsBoolean);
     }
 
     @Test

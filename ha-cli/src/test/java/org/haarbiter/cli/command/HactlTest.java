@@ -16,6 +16,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneId;
@@ -33,6 +34,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.os.BuildVersion;
+import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -211,14 +213,10 @@ class HactlTest {
         assertThat(hactl("log", "--follow", "--full").err()).contains("--follow cannot be combined with --full");
     }
 
-    private static void awaitOutput(StringWriter out, String text) throws InterruptedException {
-        long deadline = System.nanoTime() + 30_000_000_000L;
-        while (!out.toString().contains(text)) {
-            assertThat(System.nanoTime() - deadline)
-                    .as("nothing of '%s' in: %s", text, out)
-                    .isNegative();
-            Thread.sleep(20);
-        }
+    private static void awaitOutput(StringWriter out, String text) {
+        Eventually.await("the output contains '" + text + "'", Duration.ofSeconds(30))
+                .pollInterval(Duration.ofMillis(20))
+                .until(out::toString, output -> output.contains(text));
     }
 
     @Test

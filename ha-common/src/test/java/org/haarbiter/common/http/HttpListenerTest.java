@@ -19,8 +19,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.http.HttpListener.Reply;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
@@ -110,11 +110,8 @@ class HttpListenerTest {
             for (int i = 0; i < 4; i++) {
                 clients.addAll(openStalledClients(listener, new byte[0]));
             }
-            long deadline = System.nanoTime() + TIMEOUT.toNanos();
-            while (Objects.equals(listener.limits().rejections().get("connections"), 0L)) {
-                assertThat(System.nanoTime()).as("before some are rejected").isLessThan(deadline);
-                LockSupport.parkNanos(1_000_000);
-            }
+            Eventually.await("a connection is rejected", TIMEOUT)
+                    .until(() -> !Objects.equals(listener.limits().rejections().get("connections"), 0L));
             for (Socket socket : clients) {
                 socket.close();
             }

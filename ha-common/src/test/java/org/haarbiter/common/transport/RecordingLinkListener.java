@@ -1,11 +1,8 @@
 package org.haarbiter.common.transport;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.Eligibility;
@@ -24,6 +21,7 @@ import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.protocol.WireLimits;
 import org.jspecify.annotations.Nullable;
 
@@ -120,12 +118,8 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
     }
 
     public static void await(String description, BooleanSupplier condition) {
-        long start = System.nanoTime();
-        while (!condition.getAsBoolean()) {
-            assertThat(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start))
-                    .as("seconds waited until " + description)
-                    .isLessThan(60);
-            LockSupport.parkNanos(500_000);
-        }
+        Eventually.await(description, Duration.ofSeconds(60))
+                .pollInterval(Duration.ofMillis(1))
+                .until(condition::getAsBoolean);
     }
 }

@@ -6,14 +6,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DesiredRecords.AddressName;
 import org.haarbiter.dns.DnsProvider;
@@ -195,12 +194,6 @@ class DnsPublisherTest {
     }
 
     private static void await(String description, BooleanSupplier condition) {
-        long start = System.nanoTime();
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime() - start)
-                    .as("waiting until it is %s", description)
-                    .isLessThan(TIMEOUT.toNanos());
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
-        }
+        Eventually.await(description, TIMEOUT).until(condition::getAsBoolean);
     }
 }

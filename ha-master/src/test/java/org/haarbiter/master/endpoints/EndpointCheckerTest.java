@@ -17,6 +17,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -28,13 +29,13 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import javax.net.ssl.ExtendedSSLSession;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLServerSocket;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
@@ -160,11 +161,7 @@ class EndpointCheckerTest {
     }
 
     private static void await(BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(AWAIT_SECONDS);
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime() - deadline).as("ns past the limit").isNegative();
-            LockSupport.parkNanos(5_000_000);
-        }
+        Eventually.await("the condition holds", Duration.ofSeconds(AWAIT_SECONDS)).until(condition::getAsBoolean);
     }
 
     // Servers

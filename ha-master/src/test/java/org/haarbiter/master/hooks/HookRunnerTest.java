@@ -3,6 +3,7 @@ package org.haarbiter.master.hooks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -11,6 +12,7 @@ import java.util.TreeSet;
 import java.util.function.LongFunction;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
@@ -28,7 +30,7 @@ import org.junit.jupiter.api.Test;
 class HookRunnerTest {
     private static final Path TRUE = Path.of("/bin/true");
     private static final int GROUPS = 1_000;
-    private static final long TIMEOUT_NANOS = 30_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
     /** The log of one master: an entry is applied at once. */
     private static final class FakeLog implements HookRunner.Listener {
@@ -134,15 +136,16 @@ class HookRunnerTest {
         }
     }
 
-    private static void await(FakeLog log, HookRunner runner, int expectedRuns) throws InterruptedException {
-        long startNanos = System.nanoTime();
-        while (log.runCount() < expectedRuns) {
-            assertThat(System.nanoTime() - startNanos)
-                    .as("%s hooks ran", log.runCount())
-                    .isLessThan(TIMEOUT_NANOS);
-            runner.startDueHooks(log.state());
-            Thread.sleep(1);
-        }
+    private static void await(FakeLog log, HookRunner runner, int expectedRuns) {
+        Eventually.await(expectedRuns + " hooks have run", TIMEOUT)
+                .pollInterval(Duration.ofMillis(1))
+                .until(() -> {
+                    if (log.runCount() >= expectedRuns) {
+                        return true;
+                    }
+                    runner.startDueHooks(log.state());
+                    return false;
+                });
     }
 
     @Test

@@ -16,6 +16,7 @@ import java.util.logging.Logger;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.polling.Eventually;
 import org.jspecify.annotations.Nullable;
 
 /** Real nodes in this process, on addresses of the loopback net. */
@@ -193,18 +194,7 @@ final class RaftCluster implements AutoCloseable {
     }
 
     static void await(String description, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new AssertionError("not within " + TIMEOUT + ": " + description);
-            }
-            try {
-                TimeUnit.MILLISECONDS.sleep(2);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new AssertionError("interrupted while waiting for: " + description, e);
-            }
-        }
+        Eventually.await(description, TIMEOUT).until(condition::getAsBoolean);
     }
 
     static HostPort freeAddress() throws IOException {

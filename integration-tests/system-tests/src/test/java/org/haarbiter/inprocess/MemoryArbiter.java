@@ -4,6 +4,7 @@ import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +42,7 @@ import org.haarbiter.master.daemon.MasterNode;
 import org.haarbiter.master.daemon.MasterSettings;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.RaftStartException;
+import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
 /** A whole arbiter in this JVM: real masters, agents, Raft and links on loopback; servers and DNS in memory. */
@@ -319,14 +321,9 @@ final class MemoryArbiter implements AutoCloseable {
     }
 
     void await(String description, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TIMEOUT_MILLIS * 1_000_000;
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new AssertionError("waited " + TIMEOUT_MILLIS + " ms for " + description + "; group: " + group()
-                        + "; faults: " + errors);
-            }
-            Thread.onSpinWait();
-            java.util.concurrent.locks.LockSupport.parkNanos(2_000_000);
+        if (!Polling.becomesTrue(Duration.ofMillis(TIMEOUT_MILLIS), Duration.ofMillis(2), condition::getAsBoolean)) {
+            throw new AssertionError("waited " + TIMEOUT_MILLIS + " ms for " + description + "; group: " + group()
+                    + "; errors: " + errors);
         }
     }
 

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.xbill.DNS.Name;
@@ -167,30 +168,23 @@ public final class BindServer implements AutoCloseable {
 
     /** Waits until the server serves the zone. Throws with the end of its log when the limit passes. */
     public void awaitReady(Duration timeout) throws IOException {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        while (true) {
+        AtomicReference<IOException> lastError = new AtomicReference<>();
+        boolean ready = Polling.becomesTrue(timeout, Duration.ofMillis(5), () -> {
             try {
-                if (lookUpOnce("ns1." + zone).isPresent()) {
-                    return;
-                }
+                return lookUpOnce("ns1." + zone).isPresent();
             } catch (IOException e) {
-                if (System.nanoTime() - deadline > 0 || !process.isAlive()) {
-                    throw new IOException(
-                            "named at " + address + " doesn't serve " + zone + ". Its log ends with:\n"
-                                    + process.logTail(),
-                            e);
+                lastError.set(e);
+                if (!process.isAlive()) {
+                    throw new IOException("named at " + address + " exited. Its log ends with:\n" + process.logTail(), e);
                 }
+                return false;
             }
-            if (System.nanoTime() - deadline > 0) {
-                throw new IOException(
-                        "named at " + address + " has no ns1." + zone + " after " + timeout.toMillis() + " ms");
-            }
-            try {
-                Thread.sleep(5);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new IOException("interrupted while waiting for named at " + address, e);
-            }
+        });
+        if (!ready) {
+            throw new IOException(
+                    "named at " + address + " does not serve " + zone + " after " + timeout.toMillis()
+                            + " ms. Its log ends with:\n" + process.logTail(),
+                    lastError.get());
         }
     }
 

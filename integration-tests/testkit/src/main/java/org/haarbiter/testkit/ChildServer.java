@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
@@ -164,26 +165,17 @@ abstract class ChildServer implements DatabaseServer {
 
     @Override
     public void awaitReady(Duration timeout) throws IOException {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        while (true) {
-            Exception reason = checkReady();
-            if (reason == null) {
-                return;
-            }
-            boolean exited = !process.isAlive();
-            if (exited || System.nanoTime() - deadline > 0) {
-                throw new IOException(
-                        name() + " at " + address()
-                                + (exited ? " ended" : " doesn't respond after " + timeout.toMillis() + " ms")
-                                + ". Its log ends with:\n" + process.logTail() + ChildProcess.tail(errorLog()),
-                        reason);
-            }
-            try {
-                Thread.sleep(10);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new IOException("interrupted while waiting for " + name(), e);
-            }
+        AtomicReference<@Nullable Exception> reason = new AtomicReference<>();
+        boolean finished = Polling.becomesTrue(timeout, Duration.ofMillis(10), () -> {
+            reason.set(checkReady());
+            return reason.get() == null || !process.isAlive();
+        });
+        if (reason.get() != null) {
+            throw new IOException(
+                    name() + " at " + address()
+                            + (finished ? " exited" : " does not respond after " + timeout.toMillis() + " ms")
+                            + ". Its log ends with:\n" + process.logTail() + ChildProcess.tail(errorLog()),
+                    reason.get());
         }
     }
 

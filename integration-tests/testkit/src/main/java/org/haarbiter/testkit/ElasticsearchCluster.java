@@ -10,7 +10,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A real Elasticsearch cluster. Each start of all its nodes is fenced: no primary shard is taken from disk before
@@ -265,38 +268,31 @@ public final class ElasticsearchCluster implements DatabaseServer {
     }
 
     private void await(String description, Duration timeout, Condition condition) throws IOException {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        Exception reason = null;
-        while (true) {
+        AtomicBoolean met = new AtomicBoolean();
+        AtomicReference<@Nullable IOException> reason = new AtomicReference<>();
+        boolean finished = Polling.becomesTrue(timeout, Duration.ofMillis(POLL_MILLIS), () -> {
             try {
-                if (condition.isMet()) {
-                    return;
-                }
-                reason = null;
+                met.set(condition.isMet());
+                reason.set(null);
             } catch (IOException e) {
-                reason = e;
+                reason.set(e);
             }
-            boolean exited = nodes.stream().noneMatch(ElasticsearchNode::isAlive);
-            if (exited || System.nanoTime() - deadline > 0) {
-                StringBuilder logs = new StringBuilder();
-                for (ElasticsearchNode node : nodes) {
-                    logs.append(node.isAlive() ? "\n" : "\nended: ")
-                            .append(node)
-                            .append(":\n")
-                            .append(node.logTail());
-                }
-                throw new IOException(
-                        this + (exited ? " ended" : " isn't " + description + " after " + timeout.toMillis() + " ms")
-                                + ". The logs of its nodes end with:" + logs,
-                        reason);
-            }
-            try {
-                Thread.sleep(POLL_MILLIS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new IOException("interrupted while waiting for " + name, e);
-            }
+            return met.get() || nodes.stream().noneMatch(ElasticsearchNode::isAlive);
+        });
+        if (met.get()) {
+            return;
         }
+        StringBuilder logs = new StringBuilder();
+        for (ElasticsearchNode node : nodes) {
+            logs.append(node.isAlive() ? "\n" : "\nexited: ")
+                    .append(node)
+                    .append(":\n")
+                    .append(node.logTail());
+        }
+        throw new IOException(
+                this + (finished ? " exited" : " is not " + description + " after " + timeout.toMillis() + " ms")
+                        + ". The logs of its nodes end with:" + logs,
+                reason.get());
     }
 
     /** The answer to a GET, from the first node that answers within 2 s. */

@@ -9,8 +9,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 
@@ -148,23 +146,15 @@ public final class RocketMq implements AutoCloseable {
     }
 
     private void awaitPort(int port) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            try {
-                boolean unused = host.call(() -> {
+        Polling.await("RocketMQ listens on port " + port, TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .ignoreExceptions()
+                .until(() -> host.call(() -> {
                     try (Socket socket = new Socket()) {
                         socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 500);
                         return true;
                     }
-                });
-                return;
-            } catch (Exception e) {
-                if (System.nanoTime() - deadline > 0) {
-                    throw new IOException("RocketMQ doesn't listen at " + port, e);
-                }
-                LockSupport.parkNanos(100_000_000);
-            }
-        }
+                }));
     }
 
     /** The address at which clients ask for brokers. */
@@ -188,18 +178,13 @@ public final class RocketMq implements AutoCloseable {
 
     /** The broker that takes messages; waits until there is one. */
     public ChildProcess awaitMaster() throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        String output = "";
-        while (System.nanoTime() - deadline < 0) {
-            output = admin("getSyncStateSet", "-a", ADDRESS + ":" + CONTROLLER_PORT, "-b", "broker-a");
-            Matcher master = MASTER.matcher(output);
-            if (master.find()) {
-                return brokers.get((Integer.parseInt(master.group(1)) - FIRST_BROKER_PORT) / PORTS_PER_BROKER);
-            }
-            LockSupport.parkNanos(500_000_000);
-        }
-        throw new IOException(
-                "RocketMQ has no master broker: " + output.substring(Math.max(0, output.length() - 1_000)));
+        String output = Polling.await("RocketMQ has a master broker", TIMEOUT)
+                .pollInterval(Duration.ofMillis(500))
+                .until(
+                        () -> admin("getSyncStateSet", "-a", ADDRESS + ":" + CONTROLLER_PORT, "-b", "broker-a"),
+                        MASTER.asPredicate());
+        String port = MASTER.matcher(output).results().findFirst().orElseThrow().group(1);
+        return brokers.get((Integer.parseInt(port) - FIRST_BROKER_PORT) / PORTS_PER_BROKER);
     }
 
     @Override

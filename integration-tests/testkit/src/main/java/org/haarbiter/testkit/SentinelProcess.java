@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
@@ -185,33 +186,18 @@ public final class SentinelProcess implements AutoCloseable {
 
     /** Waits until nothing is missing any more. */
     private void await(String description, Duration timeout, Supplier<@Nullable String> check) throws IOException {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        while (true) {
-            String mismatch = null;
-            JedisException error = null;
+        AtomicReference<@Nullable String> mismatch = new AtomicReference<>();
+        boolean finished = Polling.becomesTrue(timeout, Duration.ofMillis(10), () -> {
             try {
-                mismatch = check.get();
-                if (mismatch == null) {
-                    return;
-                }
+                mismatch.set(check.get());
             } catch (JedisException e) {
-                error = e;
+                mismatch.set(e.toString());
             }
-            boolean exited = !process.isAlive();
-            if (exited || System.nanoTime() - deadline > 0) {
-                throw new IOException(
-                        this
-                                + (exited ? " ended" : " " + description + " after " + timeout.toMillis() + " ms")
-                                + (mismatch == null ? "" : ": " + mismatch) + ". Its log ends with:\n"
-                                + process.logTail(),
-                        error);
-            }
-            try {
-                Thread.sleep(10);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new IOException("interrupted while waiting for " + name, e);
-            }
+            return mismatch.get() == null || !process.isAlive();
+        });
+        if (mismatch.get() != null) {
+            throw new IOException(this + (finished ? " exited" : " " + description + " after " + timeout.toMillis() + " ms")
+                    + ": " + mismatch.get() + ". Its log ends with:\n" + process.logTail());
         }
     }
 

@@ -646,13 +646,9 @@ public final class WriteWorkload implements AutoCloseable {
     }
 
     private void await(String description, Duration timeout, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException("no " + description + " within " + timeout.toMillis() + " ms; "
-                        + acks.size() + " acknowledged, the last by " + lastServer + "; failures: " + failures());
-            }
-            LockSupport.parkNanos(POLL_NANOS);
+        if (!Polling.becomesTrue(timeout, Duration.ofNanos(POLL_NANOS), condition::getAsBoolean)) {
+            throw new IllegalStateException("no " + description + " within " + timeout.toMillis() + " ms; "
+                    + acks.size() + " acknowledged, the last by " + lastServer + "; failures: " + failures());
         }
     }
 

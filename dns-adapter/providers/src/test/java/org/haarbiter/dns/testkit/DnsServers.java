@@ -13,11 +13,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.polling.Eventually;
 import org.xbill.DNS.AAAARecord;
 import org.xbill.DNS.ARecord;
 import org.xbill.DNS.DClass;
@@ -50,7 +50,6 @@ public abstract class DnsServers implements AutoCloseable {
             ns A 127.0.0.1
             """;
 
-    private static final long AWAIT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(60);
     private static final Duration LOOKUP_TIMEOUT = Duration.ofSeconds(5);
 
     private final Path directory;
@@ -136,13 +135,7 @@ public abstract class DnsServers implements AutoCloseable {
     }
 
     public static void await(String description, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + AWAIT_TIMEOUT_NANOS;
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new AssertionError("timed out after 60 s waiting for " + description);
-            }
-            LockSupport.parkNanos(5_000_000);
-        }
+        Eventually.await(description, Duration.ofSeconds(60)).until(condition::getAsBoolean);
     }
 
     /** The records that a server answers with authority; empty where it doesn't. */

@@ -14,6 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsProviderContract;
@@ -212,17 +213,16 @@ abstract class ManagedFileContract extends DnsProviderContract {
     }
 
     @Test
-    void hungReloadCommandIsKilled() throws InterruptedException {
+    void hungReloadCommandIsKilled() {
         ZoneFileProvider reloading = provider(file, List.of("sh", "-c", "sleep 600; true"));
         long before = countSleepProcesses();
         PublishOutcome outcome = reloading.publish(desired(1, "10.0.0.1"), TIMEOUT);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
         assertThat(outcome.detail()).contains("timed out after 2000 ms and was killed");
         // The kernel takes a killed process away when it comes to it.
-        for (int i = 0; i < 600 && countSleepProcesses() != before; i++) {
-            Thread.sleep(50);
-        }
-        assertThat(countSleepProcesses()).isEqualTo(before);
+        Eventually.await("the reload command has exited", Duration.ofSeconds(30))
+                .pollInterval(Duration.ofMillis(50))
+                .until(() -> countSleepProcesses() == before);
     }
 
     private static long countSleepProcesses() {

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -16,6 +15,7 @@ import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.polling.Eventually;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -224,14 +224,8 @@ class BackupClusterTest {
     }
 
     private Observation await(Predicate<Observation> condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            Observation observation = engine.observe(TIMEOUT);
-            if (condition.test(observation)) {
-                return observation;
-            }
-            assertThat(System.nanoTime()).as("%s", observation).isLessThan(deadline);
-            LockSupport.parkNanos(10_000_000);
-        }
+        return Eventually.await("the expected observation", TIMEOUT)
+                .pollInterval(Duration.ofMillis(10))
+                .until(() -> engine.observe(TIMEOUT), condition);
     }
 }

@@ -2,6 +2,7 @@ package org.haarbiter.system.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
 
 /** Clients of one server, each on one connection of its own, that insert until they are refused or stopped. */
 final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable {
@@ -73,13 +75,9 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
     }
 
     ConcurrentWriters<S> awaitAcknowledged(int rows) {
-        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
-        while (acknowledged.size() < rows) {
-            assertThat(System.nanoTime())
-                    .as("%d rows acknowledged", acknowledged.size())
-                    .isLessThan(deadline);
-            Thread.onSpinWait();
-        }
+        Polling.await(rows + " rows are acknowledged", EngineNode.TIMEOUT)
+                .pollInterval(Duration.ofMillis(1))
+                .until(acknowledged::size, count -> count >= rows);
         return this;
     }
 

@@ -10,7 +10,6 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -28,6 +27,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.testkit.ElasticsearchCluster;
 import org.haarbiter.testkit.ElasticsearchNode;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerSpec;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -283,14 +283,8 @@ class ElasticsearchEngineIT {
     }
 
     private static Observation await(Engine engine, Predicate<Observation> condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            Observation obs = engine.observe(COMMAND_TIMEOUT);
-            if (condition.test(obs)) {
-                return obs;
-            }
-            assertThat(System.nanoTime()).as("%s", obs).isLessThan(deadline);
-            LockSupport.parkNanos(20_000_000);
-        }
+        return Polling.await("the expected observation", TIMEOUT)
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> engine.observe(COMMAND_TIMEOUT), condition);
     }
 }

@@ -31,6 +31,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.TestAccount;
 import org.junit.jupiter.api.AfterEach;
@@ -490,11 +491,9 @@ abstract class EngineContract<S extends DatabaseServer> {
     }
 
     static void awaitRow(EngineNode<?> node, long id) throws Exception {
-        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
-        while (!node.rows().contains(id)) {
-            assertThat(System.nanoTime()).isLessThan(deadline);
-            TimeUnit.MILLISECONDS.sleep(2);
-        }
+        Polling.await(node.server + " has row " + id, EngineNode.TIMEOUT)
+                .pollInterval(Duration.ofMillis(2))
+                .until(() -> node.rows().contains(id));
     }
 
     @Test

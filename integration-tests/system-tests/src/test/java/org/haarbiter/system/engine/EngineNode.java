@@ -1,17 +1,15 @@
 package org.haarbiter.system.engine;
 
-import static org.assertj.core.api.Assertions.assertThat;
-
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
 
 /** A server with an engine beside it. */
 final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
@@ -50,17 +48,11 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
 
     /** A look that a running server hasn't answered repeats what was known before: it may be from before the order that is waited for. */
     Observation await(String description, Predicate<Observation> condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            Observation obs = observe(POLL_PROBE_TIMEOUT);
-            if ((obs.fullResponse() || obs.state() != ServerState.RUNNING) && condition.test(obs)) {
-                return obs;
-            }
-            assertThat(System.nanoTime())
-                    .as("%s of %s, last seen: %s", description, server, obs)
-                    .isLessThan(deadline);
-            LockSupport.parkNanos(1_000_000);
-        }
+        return Polling.await(description + " of " + server, TIMEOUT)
+                .pollInterval(Duration.ofMillis(1))
+                .until(
+                        () -> observe(POLL_PROBE_TIMEOUT),
+                        obs -> (obs.fullResponse() || obs.state() != ServerState.RUNNING) && condition.test(obs));
     }
 
     Observation awaitState(ServerState state) {

@@ -14,6 +14,7 @@ import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -43,6 +44,7 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerBinaries;
@@ -467,11 +469,9 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         assertThat(empty.received()).isEmpty();
         // Each replica has tried to receive from it again, and was refused.
         for (EngineNode<RedisServer> replica : nodes.subList(1, 3)) {
-            long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
-            while (!Files.readString(replica.server.errorLog()).contains("NOMASTERLINK")) {
-                assertThat(System.nanoTime()).isLessThan(deadline);
-                LockSupport.parkNanos(5_000_000);
-            }
+            Polling.await(replica.server + " logs NOMASTERLINK", EngineNode.TIMEOUT)
+                    .pollInterval(Duration.ofMillis(5))
+                    .until(() -> Files.readString(replica.server.errorLog()).contains("NOMASTERLINK"));
             assertThat(replica.rows()).hasSize(50);
             assertThat(replica.probe().received()).isNotEmpty();
         }
@@ -691,14 +691,12 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         EngineNode<RedisServer> replica = nodes.get(1);
         startReplication();
         try (Jedis root = replica.server.connect(TestAccount.ROOT)) {
-            long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
             // The rewrite starts when the full resync ends, and a kill during the rewrite loses the new file.
             List<String> settled =
                     List.of("master_link_status:up", "aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0");
-            while (!settled.stream().allMatch(root.info()::contains)) {
-                assertThat(System.nanoTime()).isLessThan(deadline);
-                LockSupport.parkNanos(5_000_000);
-            }
+            Polling.await("the AOF rewrite has finished", EngineNode.TIMEOUT)
+                    .pollInterval(Duration.ofMillis(5))
+                    .until(() -> settled.stream().allMatch(root.info()::contains));
         }
         try (Jedis root = nodes.get(0).server.connect(TestAccount.ROOT);
                 Transaction transaction = root.multi()) {

@@ -53,6 +53,7 @@ import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
@@ -629,15 +630,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             candidate.engine.promote(new PromoteRequest(2, written.toString(), 1), () -> true, EngineNode.TIMEOUT);
 
             FollowRequest request = new FollowRequest(candidate.server.address(), true);
-            long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
-            while (true) {
-                try {
-                    replica.engine.follow(request, Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS));
-                    break;
-                } catch (EngineException e) {
-                    assertThat(System.nanoTime() - deadline).as(e.getMessage()).isNegative();
-                }
-            }
+            Polling.await("the replica is repointed", EngineNode.TIMEOUT)
+                    .ignoreExceptionsInstanceOf(EngineException.class)
+                    .untilAsserted(
+                            () -> replica.engine.follow(request, Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS)));
             assertThat(CompletableFuture.runAsync(() -> writeWithRetries(candidate, 3)))
                     .succeedsWithin(EngineNode.TIMEOUT);
         }
@@ -728,11 +724,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     }
 
     private static void awaitPasswordChanged(SqlServer replica) throws Exception {
-        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
-        while (canLogIn(replica)) {
-            assertThat(System.nanoTime() - deadline).isNegative();
-            LockSupport.parkNanos(20_000_000);
-        }
+        Polling.await("the password has changed on " + replica, EngineNode.TIMEOUT)
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> !canLogIn(replica));
     }
 
     private static boolean canLogIn(SqlServer server) throws SQLException {
@@ -1186,15 +1180,15 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         source.write(1);
         source.server.executeAsRoot("FLUSH BINARY LOGS");
-        Observation obs = source.probe();
-        long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
-        while (obs.eligibility().purged().isEmpty()) {
-            assertThat(System.nanoTime()).as("purged logs of %s", obs).isLessThan(deadline);
-            // MariaDB keeps a log for as long as InnoDB may need it.
-            source.server.executeAsRoot("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
-            LockSupport.parkNanos(100_000_000);
-            obs = source.probe();
-        }
+        Observation obs = Polling.await("binary logs are purged", EngineNode.TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .until(
+                        () -> {
+                            // MariaDB keeps a log for as long as InnoDB may need it.
+                            source.server.executeAsRoot("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
+                            return source.probe();
+                        },
+                        probed -> !probed.eligibility().purged().isEmpty());
         assertThat(obs.eligibility().empty()).isFalse();
         assertThat(position(replica, replica.probe().received())
                         .canResumeFrom(position(source, obs.eligibility().purged())))

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
@@ -304,10 +304,6 @@ class DurabilityIT {
     }
 
     private static void await(String description, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.getAsBoolean()) {
-            assertThat(System.nanoTime()).as(description).isLessThan(deadline);
-            LockSupport.parkNanos(20_000_000);
-        }
+        Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(20)).until(condition::getAsBoolean);
     }
 }

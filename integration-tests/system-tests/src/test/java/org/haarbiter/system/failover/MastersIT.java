@@ -10,7 +10,6 @@ import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.GroupView;
@@ -19,6 +18,7 @@ import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
@@ -298,12 +298,8 @@ class MastersIT {
 
     /** On a busy machine Raft may give a change up after a second or two, and whoever wants it asks again. */
     private static void hactl(String... arguments) throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (HactlRunner.run(cluster, arguments) != 0) {
-            assertThat(System.nanoTime())
-                    .as("hactl " + String.join(" ", arguments))
-                    .isLessThan(deadline);
-        }
+        Polling.await("hactl " + String.join(" ", arguments) + " succeeds", TIMEOUT)
+                .until(() -> HactlRunner.run(cluster, arguments) == 0);
     }
 
     private static WriteWorkload startLoad() {
@@ -337,13 +333,7 @@ class MastersIT {
     }
 
     private static void awaitTrue(String description, Condition condition) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.isMet()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException("waited " + TIMEOUT.toSeconds() + " s until " + description);
-            }
-            LockSupport.parkNanos(5_000_000);
-        }
+        Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(5)).until(condition::isMet);
     }
 
     private static Predicate<StatusView> afterMillis(long millis) {
@@ -352,16 +342,9 @@ class MastersIT {
     }
 
     private static StatusView awaitStatus(String description, Duration timeout, Predicate<StatusView> condition) {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        StatusView status = cluster.api().status();
-        while (status == null || !condition.test(status)) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException("waited until the status " + description + "; last: " + status);
-            }
-            LockSupport.parkNanos(5_000_000);
-            status = cluster.api().status();
-        }
-        return status;
+        return Polling.await("the status " + description, timeout)
+                .pollInterval(Duration.ofMillis(5))
+                .until(cluster.api()::status, status -> status != null && condition.test(status));
     }
 
     private static String awaitOtherLeader(String oldLeader) {
@@ -376,18 +359,13 @@ class MastersIT {
     private static void awaitCaughtUp(String master) {
         StatusView leaderStatus =
                 awaitStatus("names a leader", TIMEOUT, s -> !s.leader().isEmpty());
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        StatusView localStatus = cluster.api().localStatus(cluster.masters().adminAddress(master));
-        while (localStatus == null
-                || localStatus.appliedIndex() < leaderStatus.appliedIndex()
-                || !epochs(localStatus).equals(epochs(leaderStatus))) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException(
-                        master + " hasn't caught up; the leader had " + leaderStatus + ", it has " + localStatus);
-            }
-            LockSupport.parkNanos(5_000_000);
-            localStatus = cluster.api().localStatus(cluster.masters().adminAddress(master));
-        }
+        Polling.await(master + " has caught up with " + leaderStatus, TIMEOUT)
+                .pollInterval(Duration.ofMillis(5))
+                .until(
+                        () -> cluster.api().localStatus(cluster.masters().adminAddress(master)),
+                        local -> local != null
+                                && local.appliedIndex() >= leaderStatus.appliedIndex()
+                                && epochs(local).equals(epochs(leaderStatus)));
     }
 
     private static List<Long> epochs(StatusView status) {

@@ -18,6 +18,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.testkit.HaproxyServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -85,21 +86,9 @@ final class HaproxyFixture implements AutoCloseable {
 
     private static void await(String description, Callable<List<String>> query, List<String> expected)
             throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        String last = "";
-        while (System.nanoTime() - deadline < 0) {
-            try {
-                List<String> actual = query.call();
-                if (actual.equals(expected)) {
-                    return;
-                }
-                last = actual.toString();
-            } catch (IOException e) {
-                last = String.valueOf(e.getMessage());
-            }
-            LockSupport.parkNanos(10_000_000);
-        }
-        throw new AssertionError("not within " + TIMEOUT + ": " + description + ", but " + last);
+        Polling.await(description, TIMEOUT)
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(query, expected::equals);
     }
 
     /** The {@code server_id} of the server that a new connection to this frontend reaches. */

@@ -11,7 +11,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -21,6 +20,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SentinelProcess;
@@ -285,19 +285,11 @@ class ImportSentinelIT {
         return server.host() + "-" + server.port();
     }
 
-    private static void awaitWrite(SentinelClient client) throws InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            try {
-                client.write("after");
-                return;
-            } catch (Exception e) {
-                assertThat(System.nanoTime())
-                        .as("the client writes again: %s", e)
-                        .isLessThan(deadline);
-                TimeUnit.MILLISECONDS.sleep(2);
-            }
-        }
+    private static void awaitWrite(SentinelClient client) {
+        Polling.await("the client writes again", TIMEOUT)
+                .pollInterval(Duration.ofMillis(2))
+                .ignoreExceptions()
+                .untilAsserted(() -> client.write("after"));
     }
 
     @Test
@@ -360,19 +352,14 @@ class ImportSentinelIT {
         WorkDirectories.delete(workDir);
     }
 
-    private static void awaitDown(SentinelProcess sentinel) throws InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        String flags = "";
-        while (!flags.contains("s_down")) {
-            assertThat(System.nanoTime())
-                    .as("the replica is down for the Sentinel: %s", flags)
-                    .isLessThan(deadline);
-            try (Jedis client = sentinel.connect()) {
-                flags = client.sentinelReplicas(CACHE).get(0).getOrDefault("flags", "");
-            } catch (JedisException e) {
-                flags = e.toString();
-            }
-            TimeUnit.MILLISECONDS.sleep(10);
-        }
+    private static void awaitDown(SentinelProcess sentinel) {
+        Polling.await("the Sentinel considers the replica down", TIMEOUT)
+                .ignoreExceptionsInstanceOf(JedisException.class)
+                .untilAsserted(() -> {
+                    try (Jedis client = sentinel.connect()) {
+                        assertThat(client.sentinelReplicas(CACHE).get(0).getOrDefault("flags", ""))
+                                .contains("s_down");
+                    }
+                });
     }
 }

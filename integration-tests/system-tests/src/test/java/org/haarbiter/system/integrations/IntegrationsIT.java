@@ -16,9 +16,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
@@ -26,6 +24,7 @@ import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DnsQuery;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.CommandOutput;
@@ -373,18 +372,9 @@ class IntegrationsIT {
     }
 
     private static void await(String description, Condition condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        String lastError = "";
-        while (System.nanoTime() - deadline < 0) {
-            try {
-                if (condition.isMet()) {
-                    return;
-                }
-            } catch (IOException e) {
-                lastError = e.toString();
-            }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
-        }
-        throw new AssertionError("not within " + TIMEOUT + ": " + description + " " + lastError);
+        Polling.await(description, TIMEOUT)
+                .pollInterval(Duration.ofMillis(5))
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(condition::isMet);
     }
 }

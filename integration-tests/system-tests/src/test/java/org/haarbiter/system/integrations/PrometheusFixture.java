@@ -20,13 +20,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.DoublePredicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.cluster.TestCluster;
 
@@ -193,18 +193,9 @@ final class PrometheusFixture implements AutoCloseable {
     }
 
     private static void await(String description, Condition condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        String lastError = "";
-        while (System.nanoTime() - deadline < 0) {
-            try {
-                if (condition.isMet()) {
-                    return;
-                }
-            } catch (IOException e) {
-                lastError = e.toString();
-            }
-            LockSupport.parkNanos(50_000_000);
-        }
-        throw new AssertionError("not within " + TIMEOUT + ": " + description + " " + lastError);
+        Polling.await(description, TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(condition::isMet);
     }
 }

@@ -19,6 +19,7 @@ import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.SwitchView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
@@ -74,13 +75,11 @@ class SentinelClientsIT {
         }
 
         void awaitWriteAfter(long nanos) throws InterruptedException {
-            long deadline = System.nanoTime() + TIMEOUT.toNanos();
-            while (lastWriteNanos - nanos <= 0) {
-                assertThat(System.nanoTime())
-                        .as("%s writes again; last problem: %s", name, lastError)
-                        .isLessThan(deadline);
-                TimeUnit.MILLISECONDS.sleep(2);
-            }
+            Polling.await(name + " writes again", TIMEOUT)
+                    .pollInterval(Duration.ofMillis(2))
+                    .untilAsserted(() -> assertThat(lastWriteNanos - nanos)
+                            .as("last error: %s", lastError)
+                            .isPositive());
         }
 
         /** The longest silence since it was asked last, in ms. */
@@ -158,13 +157,11 @@ class SentinelClientsIT {
             String message = TestCluster.GROUP + " " + from.address().host() + " "
                     + from.address().port() + " " + to.address().host() + " "
                     + to.address().port();
-            long deadline = System.nanoTime() + TIMEOUT.toNanos();
-            while (notificationsWith(message).size() < connections.size()) {
-                assertThat(System.nanoTime())
-                        .as("every master reports '%s': %s", message, notifications)
-                        .isLessThan(deadline);
-                TimeUnit.MILLISECONDS.sleep(2);
-            }
+            Polling.await("every master publishes '" + message + "'", TIMEOUT)
+                    .pollInterval(Duration.ofMillis(2))
+                    .untilAsserted(() -> assertThat(notificationsWith(message))
+                            .as("among %s", notifications)
+                            .hasSizeGreaterThanOrEqualTo(connections.size()));
             System.out.printf(
                     Locale.ROOT,
                     "'%s' came %s ms after its entry was proposed%n",

@@ -7,9 +7,10 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.MemberFleet;
@@ -27,7 +28,7 @@ class MemberIT {
     /** Requests before each strike. */
     private static final int REQUESTS_PER_FAULT = 5 * MemberFleet.RATE;
 
-    private static final long TIMEOUT_NANOS = 60_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     @Test
     void responsesStayConsistentWhilePrimariesAreKilled() throws Exception {
@@ -101,15 +102,12 @@ class MemberIT {
 
     /** Asks again where a server behind the service was late, as each client must. */
     private static String send(HttpRequest request) throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT_NANOS;
-        while (true) {
-            HttpResponse<String> response =
-                    HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString());
-            if (response.statusCode() < 503 || System.nanoTime() - deadline > 0) {
-                return response.body();
-            }
-            LockSupport.parkNanos(100_000_000);
-        }
+        return Polling.await("the service accepts " + request, TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .until(
+                        () -> HttpClient.newHttpClient().send(request, HttpResponse.BodyHandlers.ofString()),
+                        response -> response.statusCode() < 503)
+                .body();
     }
 
     /** The judge must see what is wrong, or it says nothing. */

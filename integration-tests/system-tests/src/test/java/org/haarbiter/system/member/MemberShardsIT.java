@@ -47,6 +47,7 @@ import org.haarbiter.member.store.MemberVersion;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.Checkout;
@@ -364,11 +365,7 @@ class MemberShardsIT {
     }
 
     private static void await(String description, Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.call()) {
-            assertThat(System.nanoTime() - deadline).as(description).isNegative();
-            LockSupport.parkNanos(100_000_000);
-        }
+        Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(100)).until(condition);
     }
 
     /** The service's threads, connections and turns are for all groups. */

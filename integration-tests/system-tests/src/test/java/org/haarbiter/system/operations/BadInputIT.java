@@ -16,7 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.WriteHistory;
@@ -260,13 +260,7 @@ class BadInputIT {
     }
 
     private static void await(String description, Condition condition) throws Exception {
-        long start = System.nanoTime();
-        while (!condition.isMet()) {
-            assertThat(System.nanoTime() - start)
-                    .as("waiting until %s", description)
-                    .isLessThan(TIMEOUT.toNanos());
-            LockSupport.parkNanos(100_000_000);
-        }
+        Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(100)).until(condition::isMet);
     }
 
     /** Asks the real hactl until its output holds the text; returns the output. */

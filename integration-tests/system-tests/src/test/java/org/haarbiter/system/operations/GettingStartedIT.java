@@ -33,6 +33,7 @@ import org.haarbiter.testkit.ElasticsearchNode;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.RocketMq;
 import org.haarbiter.testkit.ServerSpec;
@@ -258,20 +259,13 @@ class GettingStartedIT {
     /** As the page wants it of clients: into the topic, and to the cluster that takes the writes. */
     private static void writeOrder(RocketMqTopic topic, ElasticsearchCluster cluster, int number) throws Exception {
         String body = "{\"order\":" + number + "}";
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!trySend(topic, new MemberDocument("order-" + number, 1, body))) {
-            assertThat(System.nanoTime() - deadline)
-                    .as("ns until the topic takes it")
-                    .isNegative();
-        }
+        Polling.await("the topic accepts order " + number, TIMEOUT)
+                .until(() -> trySend(topic, new MemberDocument("order-" + number, 1, body)));
         String path = "/orders/_doc/order-" + number + "?version=1&version_type=external_gte";
         ElasticsearchNode node = cluster.nodes().get(0);
-        for (ElasticsearchNode.Response response = node.request("PUT", path, body);
-                !response.isSuccess();
-                response = node.request("PUT", path, body)) {
-            assertThat(System.nanoTime() - deadline).as("%s", response).isNegative();
-            LockSupport.parkNanos(100_000_000);
-        }
+        Polling.await(cluster + " indexes order " + number, TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .until(() -> node.request("PUT", path, body), ElasticsearchNode.Response::isSuccess);
     }
 
     private static boolean trySend(RocketMqTopic topic, MemberDocument order) {
@@ -285,22 +279,16 @@ class GettingStartedIT {
     }
 
     private static void awaitOrders(ElasticsearchCluster cluster, int count) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            String actual = cluster.nodes()
-                    .get(0)
-                    .request("GET", "/orders-000001/_count", "")
-                    .body()
-                    .path("count")
-                    .asText();
-            if (actual.equals(Integer.toString(count))) {
-                return;
-            }
-            assertThat(System.nanoTime() - deadline)
-                    .as("%s has %s orders", cluster, actual)
-                    .isNegative();
-            LockSupport.parkNanos(100_000_000);
-        }
+        Polling.await(cluster + " has " + count + " orders", TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .until(
+                        () -> cluster.nodes()
+                                .get(0)
+                                .request("GET", "/orders-000001/_count", "")
+                                .body()
+                                .path("count")
+                                .asText(),
+                        Integer.toString(count)::equals);
     }
 
     /** A server that its agent has killed is started, as a service manager does. */
@@ -479,13 +467,9 @@ class GettingStartedIT {
         command.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(command);
         builder.environment().put("HA_MASTERS", ADMIN.toString());
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        for (CommandOutput result = CommandOutput.run(builder);
-                result.exitCode() != 0;
-                result = CommandOutput.run(builder)) {
-            assertThat(System.nanoTime() - deadline).as("%s", result).isNegative();
-            LockSupport.parkNanos(500_000_000);
-        }
+        Polling.await(command + " succeeds", TIMEOUT)
+                .pollInterval(Duration.ofMillis(500))
+                .until(() -> CommandOutput.run(builder), result -> result.exitCode() == 0);
     }
 
     private static boolean tryWrite(DatabaseServer server) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +22,6 @@ import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.SwitchView;
@@ -30,6 +30,7 @@ import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.DnsQuery;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
@@ -62,7 +63,6 @@ class OperationsIT {
     private static final String REASON = "--reason=the week's work";
     private static final String ENDPOINTS = "web";
     private static final int WRITES_PER_SECOND = 200;
-    private static final long POLL_NANOS = 50_000_000;
 
     /** hactl names the person behind a sudo, so the log must hold this name. */
     private static final String OPERATOR = "olivia";
@@ -336,13 +336,9 @@ class OperationsIT {
 
     /** Starts the server again once it has ended, as its service would. */
     private static void supervise(DatabaseServer server) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (server.isAlive()) {
-            assertThat(System.nanoTime() - deadline)
-                    .as(server.name() + " should be killed")
-                    .isNegative();
-            LockSupport.parkNanos(20_000_000);
-        }
+        Polling.await(server.name() + " is killed", TIMEOUT)
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> !server.isAlive());
         try {
             server.restart();
         } catch (IOException e) {
@@ -509,20 +505,20 @@ class OperationsIT {
     }
 
     private static JsonNode awaitPauseRuleBlocks(TestCluster cluster) throws Exception {
-        long start = System.nanoTime();
-        while (true) {
-            JsonNode explanation = json(cluster, "-o", "json", "why", GROUP);
-            for (JsonNode rule : explanation.get("rules")) {
-                if (rule.get("rule").asText().equals("PAUSED")
-                        && rule.get("outcome").asText().equals("blocks")) {
-                    return rule;
-                }
+        return Polling.await("the rule PAUSED blocks", TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .until(
+                        () -> findPauseRule(json(cluster, "-o", "json", "why", GROUP)),
+                        rule -> rule.path("outcome").asText().equals("blocks"));
+    }
+
+    private static JsonNode findPauseRule(JsonNode explanation) {
+        for (JsonNode rule : explanation.get("rules")) {
+            if (rule.get("rule").asText().equals("PAUSED")) {
+                return rule;
             }
-            assertThat(System.nanoTime() - start)
-                    .as("PAUSED should hold: %s", explanation)
-                    .isLessThan(TIMEOUT.toNanos());
-            LockSupport.parkNanos(POLL_NANOS);
         }
+        return MissingNode.getInstance();
     }
 
     @Test
@@ -632,14 +628,9 @@ class OperationsIT {
 
     /** The masters believe that an agent has ended once they have heard nothing of it for a while. */
     private static CommandOutput retryUntilAccepted(TestCluster cluster, String... arguments) throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        CommandOutput result = hactl(cluster, arguments);
-        while (result.exitCode() != 0) {
-            assertThat(System.nanoTime() - deadline).as("%s", result).isNegative();
-            LockSupport.parkNanos(POLL_NANOS);
-            result = hactl(cluster, arguments);
-        }
-        return result;
+        return Polling.await("hactl " + List.of(arguments) + " succeeds", TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .until(() -> hactl(cluster, arguments), result -> result.exitCode() == 0);
     }
 
     private static void awaitAddresses(TestCluster cluster, List<String> expected) throws IOException {
@@ -647,15 +638,9 @@ class OperationsIT {
     }
 
     private static void awaitAddresses(TestCluster cluster, String name, List<String> expected) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        List<String> found = DnsQuery.query(cluster.dns().server().address(), name, "A");
-        while (!found.equals(expected)) {
-            assertThat(System.nanoTime() - deadline)
-                    .as("the name holds %s", found)
-                    .isNegative();
-            LockSupport.parkNanos(20_000_000);
-            found = DnsQuery.query(cluster.dns().server().address(), name, "A");
-        }
+        Polling.await(name + " resolves to " + expected, TIMEOUT)
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> DnsQuery.query(cluster.dns().server().address(), name, "A"), expected::equals);
     }
 
     private record LoadResult(WriteHistory history, SortedSet<Long> lost, WriteHistory.Outage outage) {}

@@ -10,10 +10,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedSet;
-import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
@@ -126,13 +126,9 @@ class RebuildIT {
         List<String> args =
                 new ArrayList<>(List.of(command, TestCluster.GROUP, member.name(), "--reason", "rows are missing"));
         args.addAll(List.of(options));
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        CommandOutput result = HactlRunner.capture(cluster, args.toArray(String[]::new));
-        while (result.exitCode() != 0) {
-            assertThat(System.nanoTime() - deadline).as(result.combined()).isNegative();
-            LockSupport.parkNanos(200_000_000);
-            result = HactlRunner.capture(cluster, args.toArray(String[]::new));
-        }
+        Polling.await("hactl " + args + " succeeds", TIMEOUT)
+                .pollInterval(Duration.ofMillis(200))
+                .until(() -> HactlRunner.capture(cluster, args.toArray(String[]::new)), result -> result.exitCode() == 0);
     }
 
     /** As somebody does to free disk space: it gives old numbers to new transactions then, which replicas would skip in silence. */
@@ -223,11 +219,9 @@ class RebuildIT {
     }
 
     private static void awaitSameRows(SqlServer first, SqlServer second) throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!first.queryAsRoot(COUNT_QUERY).equals(second.queryAsRoot(COUNT_QUERY))) {
-            assertThat(System.nanoTime()).as("ends with all rows").isLessThan(deadline);
-            LockSupport.parkNanos(20_000_000);
-        }
+        Polling.await(second + " has the rows of " + first, TIMEOUT)
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> first.queryAsRoot(COUNT_QUERY).equals(second.queryAsRoot(COUNT_QUERY)));
     }
 
     /** Somebody writes to the old primary while its agent is away. */

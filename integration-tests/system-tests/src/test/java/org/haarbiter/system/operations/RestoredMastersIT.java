@@ -12,6 +12,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.DnsQuery;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.CommandOutput;
@@ -50,20 +51,16 @@ class RestoredMastersIT {
             backUpAndSwitch(cluster, workDir);
             String primary = cluster.awaitPrimary(TIMEOUT).address().host();
             restore(cluster, workDir);
-            long deadline = System.nanoTime() + TIMEOUT.toNanos();
-            while (true) {
-                try {
-                    assertThat(DnsQuery.query(cluster.dns().embeddedServers().get(0), cluster.dns().writeName(), "A"))
-                            .as("the first answer")
-                            .containsExactly(primary);
-                    return;
-                } catch (IOException notReady) {
-                    if (System.nanoTime() - deadline >= 0) {
-                        throw notReady;
-                    }
-                    Thread.sleep(20);
-                }
-            }
+            List<String> firstAnswer = Polling.await("the embedded DNS server responds", TIMEOUT)
+                    .pollInterval(Duration.ofMillis(20))
+                    .ignoreExceptionsInstanceOf(IOException.class)
+                    .until(
+                            () -> DnsQuery.query(
+                                    cluster.dns().embeddedServers().get(0),
+                                    cluster.dns().writeName(),
+                                    "A"),
+                            answer -> true);
+            assertThat(firstAnswer).containsExactly(primary);
         }
     }
 

@@ -28,6 +28,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.Checkout;
@@ -429,13 +430,7 @@ class RunbooksIT {
     }
 
     private static void await(String description, Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!condition.call()) {
-            assertThat(deadline - System.nanoTime())
-                    .as("time left until " + description)
-                    .isPositive();
-            Thread.sleep(50);
-        }
+        Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(50)).until(condition);
     }
 
     private HostPort admin(String master) {

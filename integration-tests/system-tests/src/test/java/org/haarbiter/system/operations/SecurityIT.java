@@ -17,13 +17,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerSpec;
@@ -179,10 +179,8 @@ class SecurityIT {
         CommandOutput result =
                 CommandOutput.run(new ProcessBuilder("bash", "-c", "ssh() { bash -c \"$2\"; }; " + command));
         assertThat(result.exitCode()).as(result.combined()).isZero();
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (hactl(operatorArgs(operator), "status").exitCode() == 0) {
-            assertThat(System.nanoTime()).as("%s is still let in", operator).isLessThan(deadline);
-        }
+        Polling.await(operator + " is denied access", TIMEOUT)
+                .until(() -> hactl(operatorArgs(operator), "status").exitCode() != 0);
         assertThat(hactl(tokenArgs(), "status").exitCode())
                 .as("no other client is locked out")
                 .isZero();
@@ -372,24 +370,16 @@ class SecurityIT {
 
     private String awaitOutput(List<String> authArgs, Predicate<String> condition, String... arguments)
             throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        CommandOutput last = hactl(authArgs, arguments);
-        while (!condition.test(last.out())) {
-            assertThat(System.nanoTime()).as("last output: %s", last.combined()).isLessThan(deadline);
-            LockSupport.parkNanos(100_000_000);
-            last = hactl(authArgs, arguments);
-        }
-        return last.out();
+        return Polling.await("the expected output of hactl " + List.of(arguments), TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .until(() -> hactl(authArgs, arguments), result -> condition.test(result.out()))
+                .out();
     }
 
     private void awaitLog(String name, String message) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!Files.readString(workDir.resolve(name).resolve("log")).contains(message)) {
-            assertThat(System.nanoTime())
-                    .as("'%s' in the log of %s", message, name)
-                    .isLessThan(deadline);
-            LockSupport.parkNanos(50_000_000);
-        }
+        Polling.await("the log of " + name + " contains '" + message + "'", TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .until(() -> Files.readString(workDir.resolve(name).resolve("log")).contains(message));
     }
 
     /** Every path of the API, and the metrics of all processes. */

@@ -9,11 +9,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.systemd.NotifyListener;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.jspecify.annotations.Nullable;
 
@@ -119,13 +120,9 @@ final class FakeSystemd implements AutoCloseable {
     /** {@code systemctl start}: returns once the agent has said that it is ready. */
     void start() throws IOException {
         launch();
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!isReady()) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IOException(unitName + " isn't ready after " + TIMEOUT.toSeconds() + " s: see " + directory);
-            }
-            LockSupport.parkNanos(2_000_000);
-        }
+        Polling.await(unitName + " is ready (see " + directory + ")", TIMEOUT)
+                .pollInterval(Duration.ofMillis(2))
+                .until(this::isReady);
     }
 
     private synchronized boolean isReady() {
@@ -300,19 +297,21 @@ final class FakeSystemd implements AutoCloseable {
 
     /** Waits for the next event of this kind, from those that were not awaited before. */
     Event await(String kind) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (System.nanoTime() - deadline < 0) {
-            while (!events.isEmpty()) {
-                Event first = events.remove(0);
-                if (first.kind().equals(kind)) {
-                    return first;
-                }
-                System.out.println(unitName + ": " + first.kind());
+        return Polling.await(unitName + " reports '" + kind + "' (see " + directory + ")", TIMEOUT)
+                .pollInterval(Duration.ofMillis(2))
+                .until(() -> skipTo(kind), Optional::isPresent)
+                .orElseThrow();
+    }
+
+    private Optional<Event> skipTo(String kind) {
+        while (!events.isEmpty()) {
+            Event first = events.remove(0);
+            if (first.kind().equals(kind)) {
+                return Optional.of(first);
             }
-            LockSupport.parkNanos(2_000_000);
+            System.out.println(unitName + ": " + first.kind());
         }
-        throw new IllegalStateException(
-                unitName + ": no '" + kind + "' within " + TIMEOUT.toSeconds() + " s: see " + directory);
+        return Optional.empty();
     }
 
     @Override

@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
@@ -226,22 +226,18 @@ class PackagesIT {
 
     private static void awaitCaughtUp(TestCluster cluster, String master) {
         cluster.masters().awaitLeader(TIMEOUT);
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            StatusView leaderStatus = cluster.api().status();
-            StatusView localStatus = cluster.api().localStatus(cluster.masters().adminAddress(master));
-            if (leaderStatus != null
-                    && localStatus != null
-                    && !leaderStatus.leader().isEmpty()
-                    && localStatus.leader().equals(leaderStatus.leader())
-                    && localStatus.appliedIndex() >= leaderStatus.appliedIndex()) {
-                return;
-            }
-            if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException(master + " hasn't caught up within " + TIMEOUT.toSeconds()
-                        + " s; the leader has " + leaderStatus + ", it has " + localStatus);
-            }
-            LockSupport.parkNanos(5_000_000);
-        }
+        Polling.await(master + " has caught up", TIMEOUT)
+                .pollInterval(Duration.ofMillis(5))
+                .untilAsserted(() -> {
+                    StatusView leader = cluster.api().status();
+                    StatusView local = cluster.api().localStatus(cluster.masters().adminAddress(master));
+                    assertThat(leader != null
+                                    && local != null
+                                    && !leader.leader().isEmpty()
+                                    && local.leader().equals(leader.leader())
+                                    && local.appliedIndex() >= leader.appliedIndex())
+                            .as("the leader has %s, this master has %s", leader, local)
+                            .isTrue();
+                });
     }
 }

@@ -7,9 +7,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -125,11 +125,9 @@ class SharedAgentIT {
         return servers;
     }
 
-    private static void awaitLogged(Path log, String text) throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!Files.readString(log).contains(text) && System.nanoTime() - deadline < 0) {
-            TimeUnit.MILLISECONDS.sleep(20);
-        }
-        assertThat(log).content().contains(text);
+    private static void awaitLogged(Path log, String text) {
+        Polling.await(log + " contains '" + text + "'", TIMEOUT)
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> Files.readString(log), content -> content.contains(text));
     }
 }

@@ -6,10 +6,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
 /**
@@ -17,7 +19,7 @@ import org.haarbiter.testkit.cluster.CommandOutput;
  * memory and gone afterwards. Needs root and systemd-nspawn. Two threads may use it at a time.
  */
 final class SystemdContainer implements AutoCloseable {
-    private static final long TIMEOUT_NANOS = 60_000_000_000L;
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     /** Enough for packages, databases and journals. */
     private static final String TMPFS_SIZE = "size=3g";
@@ -83,7 +85,7 @@ final class SystemdContainer implements AutoCloseable {
 
     /** Its process 1, as this machine counts. */
     private long awaitInit(Path workDir) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT_NANOS;
+        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (System.nanoTime() - deadline < 0 && container.isAlive()) {
             for (ProcessHandle child : container.children().toList()) {
                 // One that has ended meanwhile has none.
@@ -97,16 +99,12 @@ final class SystemdContainer implements AutoCloseable {
     }
 
     private void awaitBooted() throws IOException, InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT_NANOS;
-        CommandOutput state = run("systemctl is-system-running");
         // "degraded" where one of the machine's own services can't run here.
-        while (!state.out().matches("(running|degraded)\\s*")) {
-            assertThat(System.nanoTime())
-                    .as("systemd reports: " + state.combined())
-                    .isLessThan(deadline);
-            LockSupport.parkNanos(50_000_000);
-            state = run("systemctl is-system-running");
-        }
+        Polling.await("systemd has booted", TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .until(
+                        () -> run("systemctl is-system-running"),
+                        state -> state.out().matches("(running|degraded)\\s*"));
     }
 
     /** Runs a script there, to its end. */

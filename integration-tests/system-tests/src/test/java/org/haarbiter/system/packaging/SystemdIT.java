@@ -9,10 +9,11 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
@@ -128,17 +129,11 @@ class SystemdIT {
 
     /** When the first write after that moment was acknowledged, or wasn't. */
     private static long await(Path writes, long millis, boolean acknowledged) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT_NANOS;
-        while (System.nanoTime() - deadline < 0) {
-            for (Write write : writesAfter(writes, millis)) {
-                if (write.acknowledged() == acknowledged) {
-                    return write.millis();
-                }
-            }
-            LockSupport.parkNanos(20_000_000);
-        }
-        throw new AssertionError("no write was " + (acknowledged ? "acknowledged" : "refused") + " within "
-                + TIMEOUT_NANOS / 1_000_000_000L + " s: " + writesAfter(writes, millis));
+        Predicate<Write> wanted = write -> write.acknowledged() == acknowledged;
+        List<Write> found = Polling.await("a write is " + (acknowledged ? "acknowledged" : "rejected"), Duration.ofNanos(TIMEOUT_NANOS))
+                .pollInterval(Duration.ofMillis(20))
+                .until(() -> writesAfter(writes, millis), all -> all.stream().anyMatch(wanted));
+        return found.stream().filter(wanted).findFirst().orElseThrow().millis();
     }
 
     /** A MySQL group with replicas that is not lossless. A fake systemd reports when each step of the watchdog happens. */

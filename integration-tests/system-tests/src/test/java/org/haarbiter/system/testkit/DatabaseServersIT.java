@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.SortedSet;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.Jdbc;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.ServerBinaries;
@@ -149,10 +150,8 @@ class DatabaseServersIT {
             assertThat(setSize(primary)).isZero();
             assertThatThrownBy(() -> add(primary, "0")).hasMessageContaining("READONLY");
             try (Jedis root = replica.connect(TestAccount.ROOT)) {
-                long deadline = System.nanoTime() + TIMEOUT.toNanos();
-                while (!root.info("replication").contains("master_link_status:down")) {
-                    assertThat(System.nanoTime()).isLessThan(deadline);
-                }
+                Polling.await("the replication link is down", TIMEOUT)
+                        .until(() -> root.info("replication").contains("master_link_status:down"));
             }
             assertThat(setSize(replica)).isEqualTo(200);
         }
@@ -189,14 +188,9 @@ class DatabaseServersIT {
         }
     }
 
-    private static void awaitSetSize(RedisServer server, long count) throws InterruptedException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (setSize(server) != count) {
-            assertThat(System.nanoTime())
-                    .as("time for %s to have %d members, it has %d", server, count, setSize(server))
-                    .isLessThan(deadline);
-            Thread.sleep(10);
-        }
+    private static void awaitSetSize(RedisServer server, long count) {
+        Polling.await(server + " has " + count + " set members", TIMEOUT)
+                .until(() -> setSize(server), size -> size == count);
     }
 
     private static void writeOne(SqlServer server) throws SQLException {
@@ -206,14 +200,9 @@ class DatabaseServersIT {
     }
 
     private static void awaitSameRows(SqlServer first, SqlServer second) throws Exception {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         String query = "SELECT CONCAT(COUNT(*), ' ', COALESCE(SUM(id), 0)) FROM app.writes";
         // Both anew each time: the last writes of a client that was cut off may still be on their way.
-        while (!second.queryAsRoot(query).equals(first.queryAsRoot(query))) {
-            assertThat(System.nanoTime())
-                    .as("time for %s to have the rows of %s", second, first)
-                    .isLessThan(deadline);
-            Thread.sleep(10);
-        }
+        Polling.await(second + " has the rows of " + first, TIMEOUT)
+                .until(() -> second.queryAsRoot(query).equals(first.queryAsRoot(query)));
     }
 }

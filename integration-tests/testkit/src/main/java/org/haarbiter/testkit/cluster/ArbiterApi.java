@@ -8,8 +8,10 @@ import java.net.HttpURLConnection;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -26,6 +28,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
 /** Asks the masters' admin API, as programs do. One thread. */
@@ -216,19 +219,21 @@ public final class ArbiterApi {
 
     /** Waits until the group meets the condition. */
     public GroupView await(String group, String description, Duration timeout, Predicate<GroupView> condition) {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        GroupView last = null;
-        while (System.nanoTime() - deadline < 0) {
+        AtomicReference<GroupView> last = new AtomicReference<>();
+        boolean met = Polling.becomesTrue(timeout, Duration.ofNanos(POLL_NANOS), () -> {
             GroupView current = query(groupPath(group), GroupView.class);
-            last = current == null ? last : current;
-            if (current != null && condition.test(current)) {
-                return current;
+            if (current == null) {
+                return false;
             }
-            LockSupport.parkNanos(POLL_NANOS);
+            last.set(current);
+            return condition.test(current);
+        });
+        if (met) {
+            return Objects.requireNonNull(last.get());
         }
         throw new IllegalStateException(
                 "waited " + timeout.toSeconds() + " s until group " + group + " " + description + "; last seen: "
-                        + last,
+                        + last.get(),
                 lastError);
     }
 

@@ -14,6 +14,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.awaitility.core.ConditionTimeoutException;
@@ -25,6 +26,7 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.HistoryChecker;
+import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -406,19 +408,15 @@ public final class FaultScenarioRunner {
     }
 
     private void awaitSameData(DatabaseServer primary, DatabaseServer server) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
-            String expectedSummary = client().summary(primary);
-            String actualSummary = client().summary(server);
-            if (actualSummary.equals(expectedSummary)) {
-                return;
-            }
-            if (System.nanoTime() - deadline > 0) {
-                violations.add(server.name() + " has " + actualSummary + ", the primary " + primary.name() + " "
-                        + expectedSummary);
-                return;
-            }
-            LockSupport.parkNanos(POLL_NANOS);
+        AtomicReference<String> difference = new AtomicReference<>("");
+        boolean same = Polling.becomesTrue(TIMEOUT, Duration.ofNanos(POLL_NANOS), () -> {
+            String expected = client().summary(primary);
+            String actual = client().summary(server);
+            difference.set(server.name() + " has " + actual + ", but the primary " + primary.name() + " has " + expected);
+            return actual.equals(expected);
+        });
+        if (!same) {
+            violations.add(String.valueOf(difference.get()));
         }
     }
 

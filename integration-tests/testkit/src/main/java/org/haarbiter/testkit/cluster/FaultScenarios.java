@@ -15,12 +15,12 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.ConnectionHog;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.LoopbackDisk;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.VirtualNetwork;
@@ -40,7 +40,6 @@ public final class FaultScenarios {
     private static final int SECOND_KILL_MILLIS = 100;
     private static final int RESYNC_KEYS = 1_000;
     private static final int RESYNC_MICROS = 5_000_000;
-    private static final long POLL_NANOS = 2_000_000;
     private static final Set<TestClusterSpec.Engine> SQL =
             EnumSet.of(TestClusterSpec.Engine.MYSQL, TestClusterSpec.Engine.MARIADB);
     private static final Set<TestClusterSpec.Engine> REDIS = EnumSet.of(TestClusterSpec.Engine.REDIS);
@@ -452,15 +451,10 @@ public final class FaultScenarios {
     }
 
     private static void awaitResync(RedisServer primary) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
         try (Jedis root = primary.connect(TestAccount.ROOT)) {
-            while (!root.info("persistence").contains("rdb_bgsave_in_progress:1")) {
-                if (System.nanoTime() - deadline > 0) {
-                    throw new IllegalStateException(
-                            "no replica started a full resync from " + primary.name() + " within " + TIMEOUT.toSeconds() + " s");
-                }
-                LockSupport.parkNanos(POLL_NANOS);
-            }
+            Polling.await("a full resync from " + primary.name() + " starts", TIMEOUT)
+                    .pollInterval(Duration.ofMillis(2))
+                    .until(() -> root.info("persistence").contains("rdb_bgsave_in_progress:1"));
         }
     }
 

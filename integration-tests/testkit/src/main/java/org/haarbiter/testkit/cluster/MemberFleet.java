@@ -22,6 +22,7 @@ import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.ElasticsearchCluster;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.RocketMq;
 import org.haarbiter.testkit.SqlServer;
@@ -146,13 +147,9 @@ public final class MemberFleet implements AutoCloseable {
                 .findFirst()
                 .orElseThrow();
         cluster.switchOver(target.name(), "prepare a site loss");
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!cluster.api().awaitSteady(TestCluster.GROUP, TIMEOUT).equals(target.name())) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IOException(target.name() + " doesn't become the primary");
-            }
-            LockSupport.parkNanos(100_000_000);
-        }
+        Polling.await(target.name() + " is the primary", TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .until(() -> cluster.api().awaitSteady(TestCluster.GROUP, TIMEOUT), target.name()::equals);
         cluster.recover(TIMEOUT);
     }
 
@@ -379,13 +376,9 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     private static void awaitLine(Path log, String line) throws IOException {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (!Files.exists(log) || !Files.readString(log).contains(line)) {
-            if (System.nanoTime() - deadline > 0) {
-                throw new IOException("'" + line + "' did not happen within " + log);
-            }
-            LockSupport.parkNanos(50_000_000);
-        }
+        Polling.await(log + " contains '" + line + "'", TIMEOUT)
+                .pollInterval(Duration.ofMillis(50))
+                .until(() -> Files.exists(log) && Files.readString(log).contains(line));
     }
 
     /** The arbiter and the members' servers. */

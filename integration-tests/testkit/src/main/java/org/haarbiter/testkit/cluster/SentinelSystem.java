@@ -7,9 +7,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.SentinelProcess;
 import org.haarbiter.testkit.TestAccount;
@@ -22,7 +22,6 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
     private static final int SENTINELS = 3;
     private static final int FIRST_PORT = 17_801;
     private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
-    private static final long POLL_NANOS = 20_000_000;
 
     private final TestCluster cluster;
     private final int downAfterMillis;
@@ -96,18 +95,10 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
 
     @Override
     public DatabaseServer awaitSettled(Duration timeout) throws IOException {
-        long deadline = System.nanoTime() + timeout.toNanos();
-        while (true) {
-            Optional<HostPort> primary = agreedPrimary();
-            if (primary.isPresent()) {
-                return cluster.servers().group().serverAt(primary.get());
-            }
-            if (System.nanoTime() - deadline > 0) {
-                throw new IOException(
-                        "the Sentinels don't agree on a writable primary after " + timeout.toSeconds() + " s");
-            }
-            LockSupport.parkNanos(POLL_NANOS);
-        }
+        Optional<HostPort> primary = Polling.await("the Sentinels agree on a writable primary", timeout)
+                .pollInterval(Duration.ofMillis(20))
+                .until(this::agreedPrimary, Optional::isPresent);
+        return cluster.servers().group().serverAt(primary.orElseThrow());
     }
 
     /** The primary that all Sentinels name, if that server calls itself a primary. */

@@ -20,6 +20,7 @@ import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.settings.Timing;
+import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
 /** A trial in which a whole site is lost, with the masters' leader and the primaries of many groups in it. */
@@ -146,19 +147,15 @@ public final class SiteLossScenario {
 
     private static void awaitAll(
             TestCluster cluster, String description, int groups, Predicate<GroupSummary> condition) {
-        long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (true) {
+        boolean met = Polling.becomesTrue(TIMEOUT, Duration.ofMillis(100), () -> {
             StatusView status = cluster.api().status();
-            if (status != null
+            return status != null
                     && status.groups().size() == groups
-                    && status.groups().stream().allMatch(condition)) {
-                return;
-            }
-            if (System.nanoTime() - deadline > 0) {
-                throw new IllegalStateException("waited " + TIMEOUT.toSeconds() + " s until " + description + ": "
-                        + describePending(status, condition));
-            }
-            LockSupport.parkNanos(20 * POLL_NANOS);
+                    && status.groups().stream().allMatch(condition);
+        });
+        if (!met) {
+            throw new IllegalStateException("waited " + TIMEOUT.toSeconds() + " s until " + description + ": "
+                    + describePending(cluster.api().status(), condition));
         }
     }
 
