@@ -48,7 +48,7 @@ is_mariadb() { "$1" --version 2>/dev/null | grep -i mariadb >/dev/null; }
 
 mysql_good() { [ -x "$1" ] && ! is_mariadb "$1" && at_least "$(version_of "$1")" 8.4; }
 mariadb_good() { [ -x "$1" ] && is_mariadb "$1" && at_least "$(version_of "$1")" 10.11; }
-# Redis says "Redis server v=7.0.15 sha=...", Valkey "Valkey server v=8.0.1 ...".
+# Redis prints "Redis server v=7.0.15 sha=...", Valkey "Valkey server v=8.0.1 ...".
 redis_good() {
   [ -x "$1" ] && at_least "$("$1" --version 2>/dev/null | sed -nE 's/^(Redis|Valkey) server v=([0-9]+(\.[0-9]+)+).*/\2/p')" 7.0
 }

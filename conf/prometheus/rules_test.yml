@@ -823,7 +823,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterRequestsRejected
         exp_alerts: []
-  - name: ArbiterMemberDown is quiet while somebody works on the member
+  - name: ArbiterMemberDown does not fire during maintenance of the member
     interval: 10s
     input_series:
       - {series: 'ha_member_up{group="shop", member="b", site="north", instance="m1"}', values: '0x30'}
@@ -832,7 +832,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterMemberDown
         exp_alerts: []
-  - name: ArbiterAgentDown is quiet while somebody works on the member
+  - name: ArbiterAgentDown does not fire during maintenance of the member
     interval: 10s
     input_series:
       - {series: 'up{job="ha-agent", instance="db1"}', values: '1x3 0x27'}
@@ -842,7 +842,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterAgentDown
         exp_alerts: []
-  - name: ArbiterServerUnhealthy is quiet while somebody works on the member
+  - name: ArbiterServerUnhealthy does not fire during maintenance of the member
     interval: 10s
     input_series:
       - {series: 'ha_server_state{group="shop", member="b", state="hung"}', values: '1x30'}
@@ -851,7 +851,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterServerUnhealthy
         exp_alerts: []
-  - name: ArbiterReplicationLagHigh is quiet while somebody works on the member
+  - name: ArbiterReplicationLagHigh does not fire during maintenance of the member
     interval: 10s
     input_series:
       - {series: 'ha_replication_lag_seconds{group="shop", member="b"}', values: '60x30'}
@@ -860,7 +860,7 @@ tests:
       - eval_time: 4m
         alertname: ArbiterReplicationLagHigh
         exp_alerts: []
-  - name: ArbiterAgentProblems is quiet while somebody works on the member
+  - name: ArbiterAgentProblems does not fire during maintenance of the member
     interval: 10s
     input_series:
       - {series: 'ha_agent_problems{group="shop", member="b", code="DISK_FULL", severity="warning"}', values: '1x30'}

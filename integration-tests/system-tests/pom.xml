@@ -66,7 +66,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
-          <!-- *IT starts real servers: scripts/install-servers.sh brings them, -DskipITs=false runs these tests. -->
+          <!-- *IT starts real servers: scripts/install-servers.sh installs them, -DskipITs=false runs these tests. -->
           <!-- scripts/test.sh runs two classes at once, where it may: see src/test/netns-jvm/bin/java. -->
           <forkCount>${it.forks}</forkCount>
           <jvm>${it.java}</jvm>

@@ -1,5 +1,5 @@
 // An application with ioredis as it comes: node ioredis.cjs GROUP USER PASSWORD LIMIT_MILLIS SENTINEL...
-// Each line of its input is a key that it sets; it answers each with a line: "ok", or why it isn't known to be set.
+// Sets the key on each input line, and prints one line for each: "ok" or the error.
 const Redis = require("ioredis");
 const [group, username, password, limit, ...sentinels] = process.argv.slice(2);
 const redis = new Redis({

@@ -1,6 +1,6 @@
 """An application with redis-py as it comes: python3 redis_py.py GROUP USER PASSWORD LIMIT_MILLIS SENTINEL...
 
-Each line of its input is a key that it sets; it answers each with a line: "ok", or why it isn't known to be set.
+Sets the key on each input line, and prints one line for each: "ok" or the error.
 """
 
 import sys

@@ -114,9 +114,9 @@ public final class MemberDemo implements Callable<Integer> {
         }
         if (fault == Target.SITE) {
             String primary = fleet.primary().name();
-            Demo.log("the " + LOST_SITE + " is partitioned, with " + primary);
+            Demo.log("site " + LOST_SITE + " is partitioned, including " + primary);
             fleet.cutSite(LOST_SITE);
-            return "the " + LOST_SITE + " with " + primary;
+            return "site " + LOST_SITE + " with " + primary;
         }
         DatabaseServer victim = switch (fault) {
             case REDIS -> fleet.cachePrimary("north");
@@ -154,7 +154,7 @@ public final class MemberDemo implements Callable<Integer> {
         CommandOutput loadOutput;
         if (fault == Target.ELASTICSEARCH) {
             Demo.log("orders search for members " + ORDERS_RATE + " times a second, marketing " + FLOOD_RATE
-                    + " times, at a cluster of its own, of which " + MemberFleet.MARKET_RATE + " are allowed");
+                    + " times on a separate cluster, with a rate limit of " + MemberFleet.MARKET_RATE);
             try (SearchClients orders = new SearchClients(fleet.url(), "orders", ORDERS_RATE);
                     SearchClients marketing = new SearchClients(fleet.url(), MemberFleet.MARKET, FLOOD_RATE)) {
                 MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * MemberFleet.RATE, load);
@@ -191,7 +191,7 @@ public final class MemberDemo implements Callable<Integer> {
         if (keep) {
             String hostPrefix = String.join(" ", fleet.cluster().topology().clientHost().commandPrefix());
             Demo.log("everything is left running. Open " + Demo.consoleUrl(fleet.cluster())
-                    + (hostPrefix.isEmpty() ? "" : " with a browser that you start as below")
+                    + (hostPrefix.isEmpty() ? "" : " in a browser started from the shell below")
                     + ", or try, in another terminal:");
             if (!hostPrefix.isEmpty()) {
                 System.out.println(

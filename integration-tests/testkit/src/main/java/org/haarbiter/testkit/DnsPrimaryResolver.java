@@ -55,7 +55,7 @@ public final class DnsPrimaryResolver implements AutoCloseable {
                 continue;
             }
             if (message.getRcode() != Rcode.NOERROR && message.getRcode() != Rcode.NXDOMAIN) {
-                throw new IOException("DNS answers " + Rcode.string(message.getRcode()) + " for " + name);
+                throw new IOException("DNS returned " + Rcode.string(message.getRcode()) + " for " + name);
             }
             for (Record answer : message.getSection(Section.ANSWER)) {
                 if (answer instanceof ARecord a) {

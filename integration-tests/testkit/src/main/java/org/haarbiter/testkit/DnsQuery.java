@@ -32,7 +32,7 @@ public final class DnsQuery {
         Record question = Record.newRecord(Name.fromString(name, Name.root), Type.value(type), DClass.IN);
         Message response = resolver.send(Message.newQuery(question));
         if (response.getRcode() != Rcode.NOERROR && response.getRcode() != Rcode.NXDOMAIN) {
-            throw new IOException(server + " answers " + Rcode.string(response.getRcode()) + " for " + name);
+            throw new IOException(server + " returned " + Rcode.string(response.getRcode()) + " for " + name);
         }
         return response.getSection(Section.ANSWER).stream()
                 .map(Record::rdataToString)

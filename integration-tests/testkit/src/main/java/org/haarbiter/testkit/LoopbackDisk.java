@@ -28,7 +28,7 @@ public final class LoopbackDisk implements AutoCloseable {
     private LoopbackDisk(Path directory) {
         this.directory = directory.toAbsolutePath();
         this.image = sibling("disk");
-        this.backup = sibling("away");
+        this.backup = sibling("backup");
         this.ballast = this.directory.resolve("ballast");
     }
 
