@@ -159,7 +159,12 @@ final class ScenarioAgent {
         switch (setting) {
             case "state" -> {
                 state = line.oneOf(ServerState.class, value, setting);
-                detail = state == ServerState.RUNNING ? "" : "it is " + value;
+                detail = switch (state) {
+                    case RUNNING -> "";
+                    case DEAD -> "connection refused";
+                    case HUNG -> "probe timed out";
+                    default -> "it is " + value;
+                };
             }
             case "detail" -> detail = value.replace('_', ' ');
             case "restart" -> {

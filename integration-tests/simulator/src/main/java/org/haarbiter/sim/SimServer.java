@@ -1291,9 +1291,8 @@ final class SimServer extends SimProcess {
     Observation probeProcess() {
         ServerState state = !isUp() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
         Observation last = lastRunning;
-        return last == null
-                ? Observation.ofState(state, "it is " + state, instance())
-                : last.withState(state, "it is " + state, -1);
+        String detail = !isUp() ? "connection refused" : starting ? "still starting" : "probe timed out";
+        return last == null ? Observation.ofState(state, detail, instance()) : last.withState(state, detail, -1);
     }
 
     boolean isResponsive() {
