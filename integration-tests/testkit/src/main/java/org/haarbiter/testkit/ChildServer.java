@@ -34,7 +34,7 @@ abstract class ChildServer implements DatabaseServer {
                 new ChildProcess.Supervision(restartCode, startRequestFile(spec)));
         if (socket().toString().length() > MAX_SOCKET_PATH) {
             throw new IllegalArgumentException("work directory of " + spec.name() + ": " + spec.workDir()
-                    + " is too long for a Unix socket in it (must leave the path below " + MAX_SOCKET_PATH
+                    + " is too long to contain a Unix socket (the socket path must be shorter than " + MAX_SOCKET_PATH
                     + " characters)");
         }
     }

@@ -32,7 +32,7 @@ public interface DataClient {
     static DataClient redisWithWait(int replicas, int waitMillis) {
         if (replicas < 1 || waitMillis < 1) {
             throw new IllegalArgumentException("WAIT " + replicas + " " + waitMillis
-                    + " (both must be at least 1: 0 replicas is no wait, 0 ms is for ever)");
+                    + " (both must be at least 1: 0 replicas disables the wait, 0 ms waits forever)");
         }
         return new RedisDataClient(replicas, waitMillis);
     }

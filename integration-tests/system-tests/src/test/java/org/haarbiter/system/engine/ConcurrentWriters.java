@@ -106,7 +106,7 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IllegalStateException("interrupted while the writers were ending", e);
+            throw new IllegalStateException("interrupted while waiting for the writers to stop", e);
         }
         for (ClientFactory.Client connection : connections) {
             try {

@@ -602,15 +602,15 @@ class MariadbEngineIT extends SqlContract {
             primary.server.kill9();
             long start = System.nanoTime();
             replica.engine.seal(EngineNode.TIMEOUT);
-            printDuration("seal beside a backup", start, System.nanoTime());
+            printDuration("seal during a backup", start, System.nanoTime());
             Observation sealed = replica.probe();
             assertThat(sealed.applied()).isNotEqualTo(sealed.received());
             long promotionStart = System.nanoTime();
             replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
-            printDuration("promotion past a backup", promotionStart, System.nanoTime());
+            printDuration("promotion during a backup", promotionStart, System.nanoTime());
             long writeStart = System.nanoTime();
             replica.write(3);
-            printDuration("writing past a backup", writeStart, System.nanoTime());
+            printDuration("write during a backup", writeStart, System.nanoTime());
         }
         assertThat(rows(replica)).contains(1L, 2L, 3L);
     }

@@ -312,7 +312,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             }
             throw new IllegalStateException("no column ..." + column);
         } catch (SQLException e) {
-            throw new IllegalStateException("asking " + replica, e);
+            throw new IllegalStateException("querying " + replica, e);
         }
     }
 
@@ -596,7 +596,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             assertThat(sealed.applied()).isNotEqualTo(sealed.received());
             long start = System.nanoTime();
             replica.engine.promote(new PromoteRequest(2, sealed.received(), 0), () -> true, EngineNode.TIMEOUT);
-            printDuration("promotion past two readers", start, System.nanoTime());
+            printDuration("promotion with two active readers", start, System.nanoTime());
         }
         replica.write(3);
         assertThat(rows(replica)).contains(1L, 2L, 3L);

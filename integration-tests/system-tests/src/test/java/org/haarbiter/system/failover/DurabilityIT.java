@@ -199,7 +199,7 @@ class DurabilityIT {
                     "--on-no-sync-replica",
                     "degrade",
                     "--reason",
-                    "the shop must go on");
+                    "availability comes first");
             assertThat(result.exitCode()).as(result.combined()).isZero();
             assertThat(result.out()).contains("lossless, on-no-sync-replica degrade (before: lossless");
             await("the log records that the group is degraded", () -> eventCount(cluster, "degraded") == 1);

@@ -269,7 +269,7 @@ class ImportSentinelIT {
             primary.kill9();
             long killedAt = System.nanoTime();
             awaitWrite(client);
-            System.out.printf("written again %d ms after the kill%n", (System.nanoTime() - killedAt) / 1_000_000);
+            System.out.printf("writes resumed %d ms after the kill%n", (System.nanoTime() - killedAt) / 1_000_000);
         }
         GroupView after = cluster.api()
                 .await(

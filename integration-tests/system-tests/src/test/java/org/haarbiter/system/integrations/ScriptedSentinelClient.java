@@ -74,11 +74,11 @@ final class ScriptedSentinelClient implements SentinelClient {
         process.destroyForcibly();
         try {
             if (!process.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
-                throw new IOException("the script, process " + process.pid() + ", doesn't end");
+                throw new IOException("the script, process " + process.pid() + ", did not exit");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new IOException("interrupted while the script ends", e);
+            throw new IOException("interrupted while waiting for the script to exit", e);
         }
     }
 }

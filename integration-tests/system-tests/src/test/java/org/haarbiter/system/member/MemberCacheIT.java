@@ -98,7 +98,7 @@ class MemberCacheIT {
         double percent = 100.0 * hits / (WRITES * READS_PER_WRITE);
         System.out.printf(
                 Locale.ROOT,
-                "MEMBER: from an empty cache on %.1f %% hits; %d versions came after a newer one; %d stale at rest%n",
+                "MEMBER: %.1f %% hits from a cold cache; %d version regressions; %d stale entries at the end%n",
                 percent,
                 outOfOrder,
                 stale);

@@ -117,7 +117,7 @@ class ConsoleScreenshots {
                             .doubleValue();
         }
         Distribution.of(millis).print(groups + " groups painted, cold");
-        Distribution.of(renderMillis).print(groups + " groups painted, from the answer on");
+        Distribution.of(renderMillis).print(groups + " groups painted, measured from the response");
     }
 
     private static void captureViews(Browser browser, String prefix) throws IOException {

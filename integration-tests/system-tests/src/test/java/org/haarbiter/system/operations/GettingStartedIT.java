@@ -273,7 +273,7 @@ class GettingStartedIT {
             topic.put(List.of(order));
             return true;
         } catch (DerivedStoreException e) {
-            System.out.println("once more: " + e.getMessage());
+            System.out.println("retrying: " + e.getMessage());
             return false;
         }
     }

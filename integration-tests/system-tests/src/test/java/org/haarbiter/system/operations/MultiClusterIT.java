@@ -160,7 +160,7 @@ class MultiClusterIT {
     /** The run ends after the release. The primary outlasts a lease without masters, and the next run finishes. */
     private void verifyInterruptedMoveResumes(WriteWorkload load) throws Exception {
         String[] moveBack = {
-            "group", "move", TestCluster.GROUP, "--to", "west", "--reason", "room again", "--timeout", "60"
+            "group", "move", TestCluster.GROUP, "--to", "west", "--reason", "capacity restored", "--timeout", "60"
         };
         GroupView view = east.await(
                 TestCluster.GROUP,

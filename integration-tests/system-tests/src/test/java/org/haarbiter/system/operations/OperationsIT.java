@@ -399,7 +399,7 @@ class OperationsIT {
     @Test
     @Order(14)
     void switchoverMovesPrimary() throws Exception {
-        String reason = "the rack gets another switch";
+        String reason = "rack maintenance";
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
         CompletableFuture<CommandOutput> result = new CompletableFuture<>();
         LoadResult loadResult = runUnderLoad(cluster, oldPrimary, load -> {
@@ -417,7 +417,7 @@ class OperationsIT {
     @Test
     @Order(15)
     void demoteMovesPrimary() throws Exception {
-        String reason = "the disk of the primary complains";
+        String reason = "disk errors on the primary";
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
         CompletableFuture<CommandOutput> result = new CompletableFuture<>();
         LoadResult loadResult = runUnderLoad(cluster, oldPrimary, load -> {

@@ -218,7 +218,7 @@ final class FakeSystemd implements AutoCloseable {
                 .start()
                 .waitFor();
         if (code != 0) {
-            throw new IOException("kill -" + name + " " + process.pid() + " ended with " + code);
+            throw new IOException("kill -" + name + " " + process.pid() + " exited with " + code);
         }
     }
 

@@ -72,7 +72,7 @@ class SystemdIT {
                     long fencedAt = awaitRejectionAfter(writes, faultedAt);
                     long writableAt = awaitWriteAfter(writes, fencedAt);
                     System.out.printf(
-                            "SIG%s of the agent: its server refused writes after %d ms and took them again after %d ms%n",
+                            "SIG%s of the agent: its server refused writes after %d ms and accepted them again after %d ms%n",
                             signal, fencedAt - faultedAt, writableAt - faultedAt);
                     assertThat(fencedAt - faultedAt)
                             .as("the server is fenced before the masters can grant another lease")
@@ -222,7 +222,7 @@ class SystemdIT {
         WriteHistory history = load.history().between(start, System.nanoTime());
         System.out.printf(
                 "%s: restarted, ready %d ms after the stop began; longest write outage %.0f ms;"
-                        + " longest time between two feeds %d ms%n",
+                        + " longest time between two watchdog pings %d ms%n",
                 cluster.spec().engine(),
                 (readyAt - stoppedAt) / 1_000_000,
                 history.maxGapMillis(),
@@ -269,7 +269,7 @@ class SystemdIT {
         load.awaitAcknowledged(load.history().ids().size() + 2 * WRITES, TIMEOUT);
         assertThat(load.history().provenTwoWritersMillis()).isZero();
         System.out.printf(
-                "%s: frozen; after %d ms the watchdog timeout, %d ms the last write, %d ms the hook's end, %d ms the agent"
+                "%s: frozen; watchdog timeout at %d ms, last write at %d ms, hook finished at %d ms, at %d ms the agent was"
                         + " back; then epoch %d, primary %s (was %s)%n",
                 cluster.spec().engine(),
                 (watchdogAt - frozenAt) / 1_000_000,

@@ -227,7 +227,7 @@ class VirtualNetworkIT {
                 socket.getOutputStream().write(42);
             } catch (IOException e) {
                 if (!server.isClosed()) {
-                    throw new IllegalStateException("the answering host can't accept", e);
+                    throw new IllegalStateException("the receiving host can't accept", e);
                 }
             }
         }

@@ -200,7 +200,7 @@ public final class MemberFleet implements AutoCloseable {
         }
         writeSettings(primary);
         runChecked("schema");
-        progress.accept("the shards have their tables");
+        progress.accept("the shard tables exist");
         if (stores != Stores.NONE) {
             consumer.start();
         }
