@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
 
 /**
  * Measures how soon every DNS server answers with what the masters have committed. The servers are the masters' own, and a BIND that
- * copies the zone from them. Beside them runs a real group at rest, whose agents are heard by all masters.
+ * copies the zone from them. Beside them runs a real group at rest, whose agents send heartbeats to all masters.
  */
 @Command(
         name = "dns-propagation",

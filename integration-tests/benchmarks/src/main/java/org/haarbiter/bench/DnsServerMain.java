@@ -44,7 +44,7 @@ final class DnsServerMain implements Callable<Integer> {
                 "bench",
                 new TreeMap<>(Map.of(DnsTestZone.ZONE, DnsServerSettings.Zone.noTransfers())),
                 new TreeMap<>(),
-                // No response of the trial is held back, yet each is counted.
+                // The benchmark is never rate-limited, but each response is counted.
                 new DnsServerSettings.RateLimit(1_000_000, 2, List.of()),
                 new DnsServerSettings.TcpLimits(1_000, 1_000, 10_000),
                 "",

@@ -25,7 +25,7 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 
-/** One DNS server with the zone of the trials, as a process of its own, on the first processor where there are several. */
+/** One DNS server with the benchmark zone, in its own process, pinned to the first CPU if there are several. */
 final class DnsServerUnderTest implements AutoCloseable {
 
     private static final Duration START_TIMEOUT = Duration.ofSeconds(60);

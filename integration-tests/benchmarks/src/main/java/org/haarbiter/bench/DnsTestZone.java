@@ -105,7 +105,7 @@ final class DnsTestZone {
         return builder.build();
     }
 
-    /** The networks of all regions. The network of a trial's clients is in the north. */
+    /** The networks of all regions. The network of a benchmark's clients is in the north. */
     List<String> regionLines() {
         List<String> networks = new ArrayList<>(List.of("127.0.0.0/8 north"));
         for (int i = 0; i < 1_000; i++) {

@@ -297,7 +297,7 @@ public final class FailoverBench implements Callable<Integer> {
         return option != null ? option : baseline == null ? FailoverRun.Client.DNS : FailoverRun.Client.ANY;
     }
 
-    /** All runs under one keeper. Lost writes and time with two writers include the warm-ups: a violation counts in any run. */
+    /** All runs under one HA system. Lost writes and time with two writers include the warm-ups: a violation counts in any run. */
     private static final class Series {
         private final List<FailoverRun.Result> results = new ArrayList<>();
         private String systemName = "";
@@ -305,7 +305,7 @@ public final class FailoverBench implements Callable<Integer> {
         private double twoWritersMillis;
     }
 
-    /** Makes a group whole after its primary was struck. */
+    /** Recovers a group after its primary has failed. */
     private interface Recovery {
         void recover(String failedServer) throws IOException, InterruptedException;
     }

@@ -26,7 +26,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Plays stories of faults on real groups, in an order drawn from a seed, and judges each by what the clients saw. */
+/** Runs fault scenarios on real groups, in an order drawn from a seed, and checks the clients' history of each. */
 @Command(name = "faults", mixinStandardHelpOptions = true, description = "Runs fault scenarios on real groups.")
 public final class FaultsBench implements Callable<Integer> {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
@@ -128,7 +128,7 @@ public final class FaultsBench implements Callable<Integer> {
         return failed == 0 ? 0 : 1;
     }
 
-    /** Draws the given number of stories, each as often as the others, in random order. */
+    /** Draws the given number of scenarios, each as often as the others, in random order. */
     private static List<FaultScenario> drawScenarios(List<FaultScenario> scenarios, int count, Random random) {
         List<FaultScenario> selected = new ArrayList<>();
         while (selected.size() < count) {
@@ -139,7 +139,7 @@ public final class FaultsBench implements Callable<Integer> {
         return selected;
     }
 
-    /** Plays all stories on one arena, and opens a new arena after a broken round. */
+    /** Runs all scenarios on one test cluster, and starts a new one after a run that leaves it broken. */
     private void runScenarios(
             TestClusterSpec.Engine targetEngine, List<FaultScenario> scenarios, Random random, long runSeed)
             throws IOException, SQLException {
@@ -171,7 +171,7 @@ public final class FaultsBench implements Callable<Integer> {
     }
 
     /**
-     * The arena's plan for an engine. MariaDB can prove a switch only with all replicas, so with three replicas a lost site would never
+     * The test cluster's specification for an engine. MariaDB can prove a switch only with all replicas, so with three replicas a lost site would never
      * lead to a switch. A write that waits for one Redis replica is safe only while all replicas are in reach.
      */
     public static TestClusterSpec clusterSpec(TestClusterSpec.Engine targetEngine, Path workDir, String profile) {

@@ -165,7 +165,7 @@ public final class FleetBench implements Callable<Integer> {
     }
 
     private Map<String, Object> measureMasters(LargeFleet fleet) throws IOException, InterruptedException {
-        // Groups are judged often for a while after their adoption.
+        // Groups are evaluated often for a while after their adoption.
         TimeUnit.MILLISECONDS.sleep(2L * fleet.timing.heartbeatTimeoutMillis());
         double[] cpuSeconds = new double[masters];
         double[] heartbeats = new double[masters];

@@ -29,7 +29,7 @@ import picocli.CommandLine.Option;
 public final class LoadBench implements Callable<Integer> {
     private static final int MIN_SECONDS = 30;
 
-    /** The share of each trial's time that is spent at rest. For the remaining time the machine is crowded. */
+    /** The share of each benchmark's time that is spent at rest. For the remaining time the machine is overloaded. */
     private static final double IDLE_FRACTION = 0.2;
 
     @Option(

@@ -26,7 +26,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Strikes a large fleet, and measures how long its groups go without writes. */
+/** Injects faults into a large fleet, and measures how long its groups go without writes. */
 @Command(name = "mass-failure", mixinStandardHelpOptions = true, description = "Injects faults into many groups at once.")
 public final class MassFailureBench implements Callable<Integer> {
     private static final String LOST_SITE = "north";
@@ -41,7 +41,7 @@ public final class MassFailureBench implements Callable<Integer> {
     /** Agents are upgraded at this rate: ten hosts of twenty each second. */
     private static final int AGENTS_PER_SECOND = 200;
 
-    /** What strikes. */
+    /** The fault to inject. */
     public enum Scenario {
         /** A site is lost with the leader and a quarter of the primaries. */
         SITE,
@@ -120,7 +120,7 @@ public final class MassFailureBench implements Callable<Integer> {
         }
     }
 
-    /** Plays a storm, and gives the number of needless switches. */
+    /** Runs a mass failure, and returns the number of unnecessary switches. */
     private long run(Scenario scenario, LargeFleet fleet) throws IOException, InterruptedException {
         long before = sumEpochs(fleet);
         int expiredLeases = fleet.members.expiredLeases();
@@ -257,7 +257,7 @@ public final class MassFailureBench implements Callable<Integer> {
                 && status.groups().stream().filter(group -> group.epoch() > 0).count() == groups;
     }
 
-    /** As docs/how-to/install.md says it: masters first, each once the one before hears all agents; then one member of each group at a time. */
+    /** Follows docs/how-to/install.md: masters first, each once the previous one receives all heartbeats; then one member of each group at a time. */
     private int upgrade(LargeFleet fleet) throws IOException, InterruptedException {
         long startNanos = System.nanoTime();
         for (int number = 1; number <= 3; number++) {

@@ -25,7 +25,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Measures how soon the masters have a leader, and whether they keep it. The processes are those of a whole arena, with servers and
+ * Measures how soon the masters have a leader, and whether they keep it. The processes are those of a complete test cluster, with servers and
  * agents. The masters' state is read from their admin API every few milliseconds.
  */
 @Command(name = "masters", mixinStandardHelpOptions = true, description = "Times leader elections, and counts needless leader changes under CPU load.")

@@ -279,7 +279,7 @@ public final class MemberBench implements Callable<Integer> {
             throws IOException, SQLException, InterruptedException {
         int maxShards = shards.stream().mapToInt(Integer::intValue).max().orElse(0);
         for (SqlServer server : fleet.cluster().servers().sqlGroup().servers()) {
-            // The lab's are made for a handful of tables: each statement would open its own anew.
+            // The testkit's settings suit a few tables: each statement would have to reopen its table.
             server.executeAsRoot(
                     "SET GLOBAL table_definition_cache=20000",
                     "SET GLOBAL table_open_cache=20000",

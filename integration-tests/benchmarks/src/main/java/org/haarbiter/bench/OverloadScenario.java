@@ -36,7 +36,7 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 
 /**
- * A trial of groups that share one machine with their masters, their clients and other work. Redis Sentinel keeps two more groups of
+ * A benchmark of groups that share one machine with their masters, their clients and other work. Redis Sentinel manages two more groups of
  * Redis servers, which get the same treatment. A service manager starts an ended server again after a second. One thread.
  */
 final class OverloadScenario implements AutoCloseable {
@@ -58,7 +58,7 @@ final class OverloadScenario implements AutoCloseable {
     private static final long MAX_SWITCH_DELAY_MILLIS = 30_000;
 
     /**
-     * The plan of the trial.
+     * The parameters of the benchmark.
      *
      * @param engine the engine of the first group, which has four members and whose clients never rest
      * @param extraEngine the engine of the other groups, which have three members each
@@ -70,11 +70,11 @@ final class OverloadScenario implements AutoCloseable {
             TestClusterSpec.Engine engine, TestClusterSpec.Engine extraEngine, int groups, String profile, int rate) {}
 
     /**
-     * The outcome of the trial under one keeper.
+     * The outcome of the benchmark under one HA system.
      *
-     * @param primariesKilled primaries that were killed for the trial
+     * @param primariesKilled primaries that were killed for the benchmark
      * @param needlessSwitches switches that followed none of these kills
-     * @param killedByAgents servers that the keeper has killed
+     * @param killedByAgents servers that the HA system has killed
      * @param leaderChanges changes of the masters' leader
      * @param downGroups groups that took no write again, though everything was over
      * @param maxOutageMillis the longest time without an acknowledged write, in any group
@@ -295,7 +295,7 @@ final class OverloadScenario implements AutoCloseable {
             return true;
         }
         GroupView view = cluster.api().group(group.name);
-        // The primary, and two who could take over: on a crowded machine a group is rarely whole.
+        // The primary, and two who could take over: on an overloaded machine a group is rarely fully recovered.
         return view != null
                 && view.phase().equals("steady")
                 && view.members().stream().filter(MemberView::healthy).count() > 2;
@@ -376,7 +376,7 @@ final class OverloadScenario implements AutoCloseable {
                                 && !problem.command().isEmpty());
     }
 
-    /** The masters' newest term. Retries, since on a crowded host the first try may get no answer from any master. */
+    /** The masters' newest term. Retries, since on an overloaded host the first attempt may get no response from any master. */
     private long latestTerm() throws IOException {
         long deadline = System.nanoTime() + RECOVERY_TIMEOUT.toNanos();
         long newest = 0;
@@ -393,7 +393,7 @@ final class OverloadScenario implements AutoCloseable {
         return newest;
     }
 
-    /** Waits until every group takes writes again, and returns the outcome for each keeper. */
+    /** Waits until every group is writable again, and returns the outcome for each HA system. */
     List<Outcome> outcomes() throws IOException {
         long startNanos = System.nanoTime();
         long deadline = startNanos + RECOVERY_TIMEOUT.toNanos();
@@ -444,7 +444,7 @@ final class OverloadScenario implements AutoCloseable {
         return workload.history().acks().stream().anyMatch(ack -> ack.sentNanos() - nanos > 0);
     }
 
-    /** The number of switches away from a primary that wasn't struck. */
+    /** The number of switches away from a primary that had no injected fault. */
     private int countNeedlessSwitches(LoadedGroup group) {
         List<Kill> unmatched = new ArrayList<>(group.kills);
         int count = 0;

@@ -29,7 +29,7 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A keeper like a script that somebody could write for one group on one machine. It has sessions open with all servers, and switches
+ * A baseline like a script that an operator could write for one group on one machine. It has sessions open with all servers, and switches
  * as soon as the primary's process ends. It asks no quorum, grants no lease, keeps no log, and publishes nothing in the DNS. Two
  * such scripts would make two writers. So its time is the time that servers, clients and machine take. Any time beyond that is an
  * arbiter's own.
@@ -79,7 +79,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         this.primary = primary.name();
     }
 
-    /** Ends the arena's arbiter, and starts a script keeper in its place. */
+    /** Stops the test cluster's arbiter, and starts the baseline script in its place. */
     static ScriptBaseline start(TestCluster cluster, DatabaseServer primary) throws IOException {
         cluster.stopArbiter();
         ScriptBaseline baseline = new ScriptBaseline(cluster, primary);
@@ -104,7 +104,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         return baseline;
     }
 
-    /** The number of acknowledgers that an arbiter would use. */
+    /** The number of required acks that an arbiter would use. */
     private int requiredAcks() {
         return Math.max(1, nodes.size() / 2);
     }
@@ -136,7 +136,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
                 }));
     }
 
-    /** A condition that the keeper waits for. */
+    /** A condition that the script waits for. */
     private interface Condition {
         boolean isMet();
     }
@@ -227,7 +227,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         });
     }
 
-    /** Brings the struck server back as a replica. If it holds more than the others, it gets a copy of the primary's data. */
+    /** Brings the failed server back as a replica. If it has errant transactions, it gets a copy of the primary's data. */
     void heal(String failedServer) throws IOException {
         Node restarted = node(failedServer);
         Node primaryNode = node(primary);

@@ -36,7 +36,7 @@ final class SentinelMassFailure implements AutoCloseable {
 
     private SentinelMassFailure() {}
 
-    /** Prints how long each struck group was without writes, and how many still were when the time was up. */
+    /** Prints how long each failed group was without writes, and how many still were when the time was up. */
     static void run(int groups, int downAfterMillis) throws IOException, InterruptedException {
         try (SentinelMassFailure scenario = new SentinelMassFailure()) {
             scenario.start(groups, downAfterMillis, WorkDirectories.createTemporary("ha-arbiter-sentinel-"));

@@ -43,7 +43,7 @@ final class ZoneTransferCheck {
 
     private ZoneTransferCheck() {}
 
-    /** Runs the trial, and reports each check's name with its failure, or with null. */
+    /** Runs the benchmark, and reports each check's name with its failure, or with null. */
     static void run(Path workDir, BiConsumer<String, @Nullable String> check) throws IOException {
         HostPort primary = DnsServerUnderTest.freeAddress();
         HostPort bind = DnsServerUnderTest.freeAddress();

@@ -256,7 +256,7 @@ public final class Demo implements Callable<Integer> {
         HactlRunner.run(cluster, arguments);
     }
 
-    /** Never returns: the lab's own shutdown hooks end the processes. A file asks for repairs, since the demo may run in the background. */
+    /** Never returns: the testkit's own shutdown hooks end the processes. A file asks for repairs, since the demo may run in the background. */
     private static void keepRunning(TestCluster cluster, Path repairFile) throws IOException, InterruptedException {
         log("everything is left running until Ctrl-C. In another terminal you can try:");
         System.out.println("      export HA_MASTERS=" + cluster.api().addresses());

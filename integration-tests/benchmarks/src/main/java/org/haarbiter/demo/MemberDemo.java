@@ -102,7 +102,7 @@ public final class MemberDemo implements Callable<Integer> {
     }
 
     /**
-     * Strikes the target, and returns its name.
+     * Injects the fault into the target, and returns its name.
      *
      * @param broker the broker to kill; null if the target is something else
      */

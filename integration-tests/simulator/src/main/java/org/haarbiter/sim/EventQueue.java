@@ -28,7 +28,7 @@ final class EventQueue {
     /**
      * Creates a timeline.
      *
-     * @param keepTrace true to keep the whole transcript, not only its end
+     * @param keepTrace true to keep the full trace, not only its end
      */
     EventQueue(boolean keepTrace) {
         this.keepTrace = keepTrace;

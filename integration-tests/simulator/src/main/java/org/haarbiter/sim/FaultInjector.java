@@ -603,7 +603,7 @@ final class FaultInjector {
         }
     }
 
-    /** A replica restarts. No master hears the replica any more, but the primary does. */
+    /** A replica restarts. No master can reach the replica any more, but the primary can. */
     private void restartReplicaWithoutMasters(SimServer primary, SimServer replica) {
         world.eventQueue.log("compound: " + replica.name + " restarts and only " + primary.name + " reaches it");
         kill(replica);
@@ -677,7 +677,7 @@ final class FaultInjector {
         }
         server.unsupervised |= !hasWatchdog;
         agent.hookPending = true;
-        // In a group that isn't lossless watchdog, hook and fence fit into what an agent keeps back of each permission.
+        // In a group that isn't lossless, watchdog, hook and fence fit into the agent's safety margin of each lease.
         boolean slow = !hasWatchdog && random.percent(30);
         world.eventQueue.schedule(slow ? random.millis(60, 1_500) : random.millis(1, 60), () -> {
             agent.hookPending = false;

@@ -43,7 +43,7 @@ final class InvariantChecker {
 
     static final String EPOCH_REUSED = "2 no epoch is reused";
 
-    /** The slack on the lag bound. A position is older than the moment at which it was heard, by one probe and a slow link. */
+    /** The slack on the lag bound. A position is older than the moment at which it was received, by one probe and a slow link. */
     private static final long BOUND_SLACK_MILLIS = 1_200;
 
     static final String RESTORED_PROMOTED = "25 a restored member erases no replica";
@@ -97,7 +97,7 @@ final class InvariantChecker {
         /** The transactions that restores have taken from a server. */
         final TreeSet<Long> erased = new TreeSet<>();
 
-        /** Those of {@link #erased} that the masters had not heard of. The guarantee does not cover them. */
+        /** Those of {@link #erased} that the masters had no report of. The guarantee does not cover them. */
         final TreeSet<Long> unreported = new TreeSet<>();
 
         /**
@@ -477,7 +477,7 @@ final class InvariantChecker {
         }
     }
 
-    /** Checks a master that has accepted a clone's agent in place of the original's, which it last heard this long ago. */
+    /** Checks a master that has accepted a clone's agent in place of the original's, which it last saw this long ago. */
     void checkCloneTakeover(SimMaster master, SimServer original, long reportAgeNanos) {
         if (reportAgeNanos < HEARTBEAT_TIMEOUT_NANOS - SLACK_NANOS) {
             throw violation(
@@ -493,7 +493,7 @@ final class InvariantChecker {
         world.eventQueue.log("server " + server.name + " becomes writable at epoch " + epoch);
         world.count("writes-enabled");
         GroupHistory history = history(group.name);
-        // In a lossless group a switch needn't wait for the old primary's permission to end: until then it may even
+        // In a lossless group a switch needn't wait for the old primary's lease to expire: until then it may even
         // open
         // again, since nobody acknowledges to it.
         boolean harmless = history.losslessChoice
@@ -581,7 +581,7 @@ final class InvariantChecker {
         // An acknowledgement that was under way when the replica was sealed may still come; what it acknowledges isn't
         // lost.
         boolean onNewPrimary = history.losslessChoice && promoted != null && promoted.contains(transaction);
-        // A person who accepts a loss gives up the proof, that an old primary gets no acknowledgement, which stands in
+        // An operator who accepts a loss gives up the proof, that an old primary gets no acknowledgement, which stands in
         // for an
         // agent that can't fence.
         boolean accepted = server.unsupervised && epoch < history.lossEpoch;
@@ -639,7 +639,7 @@ final class InvariantChecker {
                 continue;
             }
             world.count("two-reported-writable");
-            // A switch of a lossless group needn't wait until the former primary's permission ends.
+            // A switch of a lossless group needn't wait until the former primary's lease expires.
             if (epoch == otherEpoch || !history.losslessChoice) {
                 throw violation(
                         "16 health checks show one primary",

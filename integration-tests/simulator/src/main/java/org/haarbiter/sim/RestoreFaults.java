@@ -110,7 +110,7 @@ final class RestoreFaults {
                 primaryFails);
         boolean restartAll = random.percent(50);
         for (SimMaster master : world.masters) {
-            // A master that last heard of the server before the snapshot cannot detect the restore: see
+            // A master that last saw the server before the snapshot cannot detect the restore: see
             // docs/explanation/guarantees.md.
             if (restartAll || !(provedByReplicas || hasReported(master, server, server, erased.get(0)))) {
                 faults.killMaster(master, random.millis(50, 400));
@@ -131,7 +131,7 @@ final class RestoreFaults {
         });
     }
 
-    /** True if every running master has heard that the primary has this transaction of the holder, and a restarted one will. */
+    /** True if every running master has a report that the primary has this transaction of the holder, and a restarted one will. */
     private boolean reportedToAllMasters(SimServer primary, SimServer owner, long transaction) {
         MemberReport report = primary.group.agent(primary.name).report();
         return report != null

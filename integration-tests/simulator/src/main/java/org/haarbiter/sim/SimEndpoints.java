@@ -200,7 +200,7 @@ final class SimEndpoints {
                 new TreeMap<>(Map.of(GROUP, new EndpointReport.GroupResults(state.setIndex, results))));
     }
 
-    // ---- truth
+    // ---- invariants
 
     /** Checks a judgement that a leader is about to make. Most masters must have found the same. */
     void checkMajority(SimMaster leader, DnsEntries.EndpointHealthChanged entry) {

@@ -425,7 +425,7 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    /** Asks the other masters about the members that this master doesn't hear, and hands the lead to a master that hears more. */
+    /** Queries the other masters about unreachable members, and transfers leadership to a master that reaches more. */
     private void queryPeerLiveness() {
         long requestNanos = clock();
         SortedSet<MemberName> unreachable = arbiter.liveness().membersToQuery(requestNanos);
@@ -484,7 +484,7 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    /** True if this master may have said lately that it doesn't hear a member. No two groups have a member of the same name. */
+    /** True if this master may recently have reported a member as unreachable. No two groups have a member of the same name. */
     boolean mayReportUnreachable(String member) {
         long now = clock();
         return !isUp()

@@ -153,7 +153,7 @@ final class SimServer extends SimProcess {
     /** For MySQL: true if the server is offline, which cuts off clients and replicas. */
     private boolean offline;
 
-    /** True if the source has said that its history and this server's have parted. An operator sees that as a replication error. */
+    /** True if the source has reported that its history and this server's have diverged. An operator sees that as a replication error. */
     boolean diverged;
 
     /** True while a copy of another server's data replaces this server's data. The flag is on the agent's disk. */
@@ -1122,7 +1122,7 @@ final class SimServer extends SimProcess {
     }
 
     /**
-     * The number of acknowledgers that the agent finds. MySQL and MariaDB count how often they were made to wait for no replica, even if
+     * The number of required acks that the agent finds. MySQL and MariaDB count how often they were made to wait for no replica, even if
      * that was put back since.
      */
     private int effectiveRequiredAcks() {

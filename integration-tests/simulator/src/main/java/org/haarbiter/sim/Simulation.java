@@ -73,7 +73,7 @@ public final class Simulation {
         return run(seed, 0, false);
     }
 
-    /** With {@code fleetSize} groups the story is a storm, and groups move; with 0 the seed draws the number and the faults. */
+    /** With {@code fleetSize} groups the scenario is a mass failure, and groups move; with 0 the seed draws the number and the faults. */
     static Result run(long seed, int fleetSize, boolean keepTrace) {
         SeededRandom random = new SeededRandom(seed);
         boolean mysql = random.percent(65);
@@ -249,7 +249,7 @@ public final class Simulation {
                 continue;
             }
             if (server == primary) {
-                // It may have parted from an earlier one, and was promoted all the same.
+                // It may have diverged from an earlier one, and was promoted all the same.
                 server.diverged = false;
             } else if (server.diverged) {
                 world.count("reprovisioned-diverged");

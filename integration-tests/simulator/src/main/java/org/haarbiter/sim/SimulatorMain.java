@@ -5,7 +5,7 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** Runs seeds from the command line: {@code --seeds N [--from S] [--step N]}, or {@code --seed S [--verbose]}. {@code --groups N} plays storms. */
+/** Runs seeds from the command line: {@code --seeds N [--from S] [--step N]}, or {@code --seed S [--verbose]}. {@code --groups N} runs mass failures. */
 public final class SimulatorMain {
     private static final int MAX_DETAILED_FAILURES = 5;
 

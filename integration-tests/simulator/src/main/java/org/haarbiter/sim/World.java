@@ -135,12 +135,12 @@ final class World {
         }
     }
 
-    /** True for a fleet that has the usual limits of storms. Its clients write less often, or it couldn't be played. */
+    /** True for a fleet that has the usual mass-failure limits. Its clients write less often, or it would be too slow to simulate. */
     boolean isLarge() {
         return config.groups() > 10;
     }
 
-    /** Takes a released group over. These masters play the other cluster too: they know nothing of the group but its agents' reports. */
+    /** Takes a released group over. These masters act as the other cluster too: they know nothing of the group but its agents' reports. */
     void takeOver(SimGroup group) {
         if (invariants.latestState().registeredGroup(group.name) != null) {
             command(new AdminCommand.TakeOverGroup(group.name, true, "operator", "group move"));

@@ -65,7 +65,7 @@ public interface DatabaseServer extends AutoCloseable {
      */
     void provisionReplicaOf(DatabaseServer source) throws IOException;
 
-    /** Makes the server the open primary by hand, without the arbiter: for tests of the lab and for comparison. */
+    /** Makes the server the writable primary manually, without the arbiter: for tests of the testkit and for comparison. */
     void enableWritesManually() throws IOException;
 
     /** Starts replication from this source by hand and allows reads. */

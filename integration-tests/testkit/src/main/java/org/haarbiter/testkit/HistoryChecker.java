@@ -16,7 +16,7 @@ import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Judges the combined history of all clients of one group, wherever they ran. Times are {@link System#nanoTime()} of one machine. So
+ * Checks the combined history of all clients of one group, wherever they ran. Times are {@link System#nanoTime()} of one machine. So
  * an operation that ended on one client before another began on a second client happened before it. Only this order is used:
  * nothing that merely looks odd because of a slow thread counts against the group.
  */
@@ -131,7 +131,7 @@ public final class HistoryChecker {
     private HistoryChecker() {}
 
     /**
-     * Judges the clients' history.
+     * Checks the clients' history.
      *
      * @param primaries the primaries in the order of the epochs; a server may appear twice
      * @param acks the acknowledgements of all clients, in any order
@@ -259,7 +259,7 @@ public final class HistoryChecker {
         return found;
     }
 
-    /** The sightings whose number is larger than all earlier ones, in the order of time. */
+    /** The observations whose number is larger than all earlier ones, in the order of time. */
     private static List<Observed> highWaterMarks(List<Observed> observations) {
         observations.sort(
                 ((Comparator<Observed>) (a, b) -> Long.signum(a.nanos() - b.nanos())).thenComparingLong(Observed::id));

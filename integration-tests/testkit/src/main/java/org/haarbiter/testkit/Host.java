@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadFactory;
 
-/** The host on which a process of the lab runs: this machine as it is, or a network namespace of {@link VirtualNetwork}. */
+/** The host on which a process of the testkit runs: this machine as it is, or a network namespace of {@link VirtualNetwork}. */
 public interface Host {
 
     /** The prefix that makes a command run on this host, as the same process; may be empty. */

@@ -14,7 +14,7 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * A data directory with the lab's accounts in it, made once for each version of a server and each text of the accounts,
+ * A data directory with the testkit's accounts in it, made once for each version of a server and each text of the accounts,
  * then copied for every server: a copy takes a tenth of the time.
  */
 final class TemplateDirectory {

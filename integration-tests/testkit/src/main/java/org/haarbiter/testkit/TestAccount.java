@@ -1,6 +1,6 @@
 package org.haarbiter.testkit;
 
-/** The accounts that every database server of the lab has. The passwords guard nothing: the servers listen on loopback. */
+/** The accounts that every database server of the testkit has. The passwords protect nothing: the servers listen on loopback. */
 public enum TestAccount {
     /** The account that may do anything, also over TCP. */
     ROOT("root", "secret-root"),

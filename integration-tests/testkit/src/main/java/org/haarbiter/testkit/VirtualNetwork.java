@@ -40,7 +40,7 @@ public final class VirtualNetwork implements AutoCloseable {
         int close(int descriptor) throws LastErrorException;
     }
 
-    /** A host of the lab. */
+    /** A host of the testkit. */
     public static final class Node implements Host {
         private final String name;
         private final String namespace;
@@ -134,7 +134,7 @@ public final class VirtualNetwork implements AutoCloseable {
         this.switchNamespace = switchNamespace;
     }
 
-    /** The reason why this machine can't run a lab; empty if it can. */
+    /** The reason why this machine can't create a virtual network; empty if it can. */
     public static Optional<String> unavailableReason() {
         if (!"root".equals(System.getProperty("user.name"))) {
             return Optional.of("network namespaces need root; run as root");
@@ -251,13 +251,13 @@ public final class VirtualNetwork implements AutoCloseable {
                 "add element bridge testkit from { " + host.port + " }\nadd element bridge testkit to { " + host.port + " }\n");
     }
 
-    /** Drops all that the host sends. The host still hears the others. */
+    /** Drops all that the host sends. The host still receives packets. */
     public void cutFrom(Node host) throws IOException {
         requireNotDelayed(host);
         applyRules("add element bridge testkit from { " + host.port + " }\n");
     }
 
-    /** Drops all that is sent to the host. The others still hear the host. */
+    /** Drops all that is sent to the host. The others still receive its packets. */
     public void cutTo(Node host) throws IOException {
         requireNotDelayed(host);
         applyRules("add element bridge testkit to { " + host.port + " }\n");
@@ -277,7 +277,7 @@ public final class VirtualNetwork implements AutoCloseable {
         partitionOneWay(others, side);
     }
 
-    /** Drops all that the senders send to the receivers. The senders still hear the receivers. */
+    /** Drops all that the senders send to the receivers. The opposite direction still works. */
     public void partitionOneWay(List<Node> senders, List<Node> receivers) throws IOException {
         StringBuilder rules = new StringBuilder();
         for (Node sender : senders) {

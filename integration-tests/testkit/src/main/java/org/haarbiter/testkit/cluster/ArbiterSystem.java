@@ -7,7 +7,7 @@ import java.util.TreeMap;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.WriteWorkload;
 
-/** The keeper that consists of the arena's own masters and agents. */
+/** The HA system that consists of the test cluster's own masters and agents. */
 public record ArbiterSystem(TestCluster cluster) implements HaSystem {
 
     @Override

@@ -14,7 +14,7 @@ import org.haarbiter.testkit.HistoryChecker;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
 
-/** One failover under load: a client writes all the time, the primary is struck, the client's history is judged. */
+/** One failover under load: a client writes all the time, the primary fails, and the client's history is checked. */
 public final class FailoverRun {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int PRE_FAULT_SECONDS = 3;
@@ -25,7 +25,7 @@ public final class FailoverRun {
 
     private static final long SECOND_CLIENT_OFFSET = IDS_PER_RUN / 2;
 
-    /** The time by which the group's keeper has noticed that a server is back. Sentinel takes 10 to 18 s. */
+    /** The time by which the group's HA system has noticed that a server is back. Sentinel takes 10 to 18 s. */
     private static final Duration REJOIN_TIME = Duration.ofSeconds(20);
 
     /** How the client finds the primary. */
@@ -48,7 +48,7 @@ public final class FailoverRun {
      *
      * @param outageMillis the time from the last acknowledged write before the fault to the first after it, on any server
      * @param firstWriteMillis the first acknowledged write at the new primary
-     * @param system the keeper that kept the group available
+     * @param system the HA system that kept the group available
      * @param phases the durations of the phases, as the arbiter logged them
      * @param acknowledged the total number of acknowledged writes
      * @param lost acknowledged writes that the new primary lacks
@@ -77,7 +77,7 @@ public final class FailoverRun {
      * @param dataClient how the client speaks with servers
      * @param writesPerSecond 1 to 20 000
      * @param firstId the client's first number; the run may use {@link #IDS_PER_RUN} numbers
-     * @param faultDuration how long the fault lasts. The client works until the struck server has been back for {@link #REJOIN_TIME}. With zero
+     * @param faultDuration how long the fault lasts. The client works until the failed server has been back for {@link #REJOIN_TIME}. With zero
      *     the fault stays, and a cut ends with the run. During a lasting cut a second client runs beside the primary
      */
     public record Spec(
@@ -88,7 +88,7 @@ public final class FailoverRun {
             long firstId,
             Duration faultDuration) {}
 
-    /** Runs one failover with the engine's plain client and the arena's own arbiter. */
+    /** Runs one failover with the engine's plain client and the test cluster's own arbiter. */
     public static Result run(TestCluster cluster, Fault fault, Client client, int writesPerSecond, long firstId)
             throws IOException {
         return run(
@@ -97,7 +97,7 @@ public final class FailoverRun {
                 new Spec(fault, client, cluster.servers().dataClient(), writesPerSecond, firstId, Duration.ZERO));
     }
 
-    /** Runs one failover; the group must be whole. If the fault doesn't end, the struck server stays as the fault left it. */
+    /** Runs one failover; the group must be healthy. If the fault doesn't end, the failed server stays as the fault left it. */
     public static Result run(TestCluster cluster, HaSystem system, Spec spec) throws IOException {
         DatabaseServer oldPrimary = system.awaitRecovered(TIMEOUT);
         WriteWorkload.Config config = WriteWorkload.Config.of(8, spec.writesPerSecond())

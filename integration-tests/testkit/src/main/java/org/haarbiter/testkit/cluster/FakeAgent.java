@@ -34,8 +34,8 @@ import org.haarbiter.common.transport.LinkSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A pretended member, as masters see it: heartbeats over real links, and a server that reaches its goal at once. It keeps its lease as
- * an agent does. It costs a thousandth of an agent, so one process can play thousands of members. Everything happens on the thread of
+ * A fake member, as masters see it: heartbeats over real links, and a server that reaches its goal at once. It keeps its lease as
+ * an agent does. It costs a thousandth of an agent, so one process can simulate thousands of members. Everything happens on the thread of
  * its links.
  */
 public final class FakeAgent implements LinkClientListener {
@@ -95,7 +95,7 @@ public final class FakeAgent implements LinkClientListener {
     private List<String> peers = List.of();
     private boolean dead;
 
-    /** The newest sighting; null once more than its figures has changed. */
+    /** The newest member report; null once more than its numeric fields have changed. */
     private @Nullable MemberReport lastReport;
 
     private int lostAtLastReport;

@@ -3,7 +3,7 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import org.haarbiter.testkit.DatabaseServer;
 
-/** A fault that strikes the primary. */
+/** A fault that is injected into the primary. */
 public enum Fault {
     /** SIGKILL. */
     KILL,
@@ -14,7 +14,7 @@ public enum Fault {
     /** No fault: an operator moves the primary while it is well. */
     SWITCHOVER;
 
-    /** Strikes the primary with this fault. */
+    /** Injects this fault into the primary. */
     void inject(TestCluster cluster, HaSystem system, DatabaseServer primary) throws IOException {
         switch (this) {
             case KILL -> primary.kill9();
@@ -24,7 +24,7 @@ public enum Fault {
         }
     }
 
-    /** Ends this fault: the server is there again, in whatever state its keeper left it. */
+    /** Ends this fault: the server is back, in whatever state its HA system left it. */
     void heal(TestCluster cluster, DatabaseServer server) throws IOException {
         switch (this) {
             case KILL -> {}

@@ -9,7 +9,7 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.VirtualNetwork;
 
-/** A whole arena with its parts as a story finds them. One thread. */
+/** A healthy test cluster and its parts at the start of a scenario. One thread. */
 final class FaultContext {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 

@@ -8,17 +8,17 @@ import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 
 /**
- * A fault, told as data. Whatever the fault is, the clients' histories must be faultless, and the group must be whole afterwards.
+ * A fault, told as data. Whatever the fault is, the clients' histories must be faultless, and the group must be healthy afterwards.
  *
- * @param name the story's name, as commands write it
- * @param runByDefault true if the story is played when no story is asked for by name
- * @param engines the engines to which the story applies
+ * @param name the scenario's name, as commands write it
+ * @param runByDefault true if the scenario runs when no scenario is selected by name
+ * @param engines the engines to which the scenario applies
  * @param hidesReplica true if a replica that acknowledged writes may be out of reach while another is promoted. Then a write that
  *     only this replica had may be lost, unless the group is lossless
  * @param seconds how long the fault lasts; 0 if it is over as soon as it is done
- * @param setup prepares the arena for the fault
+ * @param setup prepares the test cluster for the fault
  * @param expectation what the arbiter must do about the fault
- * @param description a description of the story for people
+ * @param description a human-readable description
  */
 public record FaultScenario(
         String name,
@@ -39,28 +39,28 @@ public record FaultScenario(
         engines = Set.copyOf(engines);
     }
 
-    /** A story for all engines whose members are single servers. There are no stories for clusters yet. */
+    /** A scenario for all engines whose members are single servers. There are no scenarios for clusters yet. */
     static FaultScenario of(String name, int seconds, Setup setup, Expectation expectation, String description) {
         return new FaultScenario(name, true, SINGLE_SERVER_ENGINES, false, seconds, setup, expectation, description);
     }
 
-    /** A story that needs no preparation. */
+    /** A scenario that needs no preparation. */
     static FaultScenario of(
             String name, int seconds, Injection injection, Expectation expectation, String description) {
         return of(name, seconds, (cluster, random) -> new Fixture(injection, () -> {}), expectation, description);
     }
 
-    /** A copy of this story that is played only when it is asked for by name. */
+    /** A copy of this scenario that runs only when it is selected by name. */
     FaultScenario optIn() {
         return new FaultScenario(name, false, engines, hidesReplica, seconds, setup, expectation, description);
     }
 
-    /** A copy of this story for the given engines only. */
+    /** A copy of this scenario for the given engines only. */
     FaultScenario onlyFor(Set<Engine> supported) {
         return new FaultScenario(name, runByDefault, supported, hidesReplica, seconds, setup, expectation, description);
     }
 
-    /** A copy of this story that may hide a replica; see {@link #hidesReplica}. */
+    /** A copy of this scenario that may hide a replica; see {@link #hidesReplica}. */
     FaultScenario hidingReplica() {
         return new FaultScenario(name, runByDefault, engines, true, seconds, setup, expectation, description);
     }
@@ -80,7 +80,7 @@ public record FaultScenario(
         EITHER
     }
 
-    /** Strikes the fault, and returns the action that ends it. */
+    /** Injects the fault, and returns the action that ends it. */
     interface Injection {
         Undo inject(FaultContext context) throws IOException, DataClient.Failure;
     }
@@ -90,20 +90,20 @@ public record FaultScenario(
         void undo() throws IOException;
     }
 
-    /** Makes a whole arena ready for the blow, before there are clients. The arena is whole again afterwards. */
+    /** Prepares a healthy test cluster for the fault, before clients start. It is healthy again afterwards. */
     interface Setup {
         Fixture prepare(TestCluster cluster, Random random) throws IOException;
     }
 
     /**
-     * An arena that is ready.
+     * A test cluster that is ready.
      *
      * @param injection the fault
      * @param teardown takes the preparation back, when there are no clients any more
      */
     record Fixture(Injection injection, Undo teardown) {}
 
-    /** Derives the expected outcome from the scene before the fault. */
+    /** Derives the expected outcome from the context before the fault. */
     interface Expectation {
         Expected of(FaultContext context);
     }

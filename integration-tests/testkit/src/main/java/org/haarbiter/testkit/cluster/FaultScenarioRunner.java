@@ -30,8 +30,8 @@ import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One story, played once on a whole arena with clients at work in both sites, and judged by what the clients saw. Afterwards the
- * arena is whole again, unless the result says otherwise. One thread.
+ * One scenario, run once on a healthy test cluster with clients in both sites, and checked against their history. Afterwards the
+ * test cluster is healthy again, unless the result reports otherwise. One thread.
  */
 public final class FaultScenarioRunner {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
@@ -152,9 +152,9 @@ public final class FaultScenarioRunner {
     }
 
     /**
-     * Plays one round.
+     * Runs the scenario once.
      *
-     * @param random picks what the story leaves to chance
+     * @param random picks what the scenario leaves to chance
      * @param firstId the clients' first number; they take {@link SiteClients#IDS_PER_RUN} numbers
      */
     public static Result run(TestCluster cluster, FaultScenario scenario, Random random, long firstId)
@@ -293,7 +293,7 @@ public final class FaultScenarioRunner {
                 notes);
     }
 
-    /** Checks that all masters and agents run. Only a story ends one of them, and that story has started it again. */
+    /** Checks that all masters and agents run. Only a scenario stops one of them, and that scenario has started it again. */
     private void checkProcessesAlive() {
         for (String master : cluster.masters().names()) {
             if (!cluster.master(master).isAlive()) {
@@ -339,8 +339,8 @@ public final class FaultScenarioRunner {
     }
 
     /**
-     * Judges the lost writes. A server that acknowledges before a replica has the write may lose the writes of its last moments. These
-     * moments last only while it has a lease and the others don't hear it. A client that waits for a replica loses nothing that a
+     * Checks the lost writes. A server that acknowledges before a replica has the write may lose the writes of its last moments. These
+     * moments last only while it has a lease and the others cannot reach it. A client that waits for a replica loses nothing that a
      * reachable replica has.
      */
     private void checkLostWrites(HistoryChecker.CheckResult checkResult) {
@@ -370,7 +370,7 @@ public final class FaultScenarioRunner {
     }
 
     /**
-     * Judges the stale reads. A former primary that the others can't reach answers reads until its lease is over. If it answers for
+     * Checks the stale reads. A former primary that the others can't reach answers reads until its lease is over. If it answers for
      * longer, it isn't fenced.
      */
     private void checkStaleReads(HistoryChecker.CheckResult checkResult) {

@@ -26,7 +26,7 @@ import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.VirtualNetwork;
 import redis.clients.jedis.Jedis;
 
-/** The catalogue of stories. */
+/** The catalogue of scenarios. */
 public final class FaultScenarios {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int FLAPS = 3;
@@ -48,7 +48,7 @@ public final class FaultScenarios {
     private static final int DISK_SECONDS = 8;
     private static final int DISK_MEGABYTES = 600;
 
-    /** All stories, in the order in which they are listed. */
+    /** All scenarios, in the order in which they are listed. */
     public static final List<FaultScenario> ALL = List.of(
             FaultScenario.of(
                     "kill-primary", 2, FaultScenarios::killPrimary, s -> SWITCH, "the primary's server is killed"),
@@ -262,7 +262,7 @@ public final class FaultScenarios {
 
     private FaultScenarios() {}
 
-    /** The story of that name. */
+    /** The scenario of that name. */
     public static FaultScenario named(String name) {
         return ALL.stream()
                 .filter(s -> s.name().equals(name))
@@ -272,7 +272,7 @@ public final class FaultScenarios {
     }
 
     /**
-     * A story in which the wall clock of the primary's agent jumps. No jump causes a switch: leases and silence are counted on the
+     * A scenario in which the wall clock of the primary's agent jumps. No jump causes a switch: leases and heartbeat timeouts are counted on the
      * monotonic clock.
      */
     private static FaultScenario agentClockJump(String name, long jumpSeconds, String description) {
@@ -294,7 +294,7 @@ public final class FaultScenarios {
     }
 
     /**
-     * A story in which the leader's wall clock jumps. Each master gets a clock, since the leader after all restarts isn't known in
+     * A scenario in which the leader's wall clock jumps. Each master gets a clock, since the leader after all restarts isn't known in
      * advance.
      */
     private static FaultScenario leaderClockJump(String name, long jumpSeconds, String description) {
@@ -335,7 +335,7 @@ public final class FaultScenarios {
         return disk::freeSpace;
     }
 
-    /** A story of a fault on the primary's disk. A replica gets a disk of its own, and is then made primary. */
+    /** A scenario of a fault on the primary's disk. A replica gets a disk of its own, and is then made primary. */
     private static FaultScenario primaryDiskFault(
             String name, DiskFault fault, FaultScenario.Expectation expectation, String description) {
         return FaultScenario.of(

@@ -6,10 +6,10 @@ import java.util.SortedMap;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.WriteWorkload;
 
-/** The system that keeps an arena's group available: this arbiter, or another system that it is compared with. One thread. */
+/** The system that keeps a test cluster's group available: this arbiter, or another system that it is compared with. One thread. */
 public interface HaSystem {
 
-    /** The keeper's name in tables. */
+    /** The HA system's name in tables. */
     String label();
 
     /** Waits until all members are there and one of them is primary; returns the primary. */

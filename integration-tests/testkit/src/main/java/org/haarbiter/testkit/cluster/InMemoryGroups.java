@@ -19,8 +19,8 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
 
 /**
- * Many groups beside an arena's own, more than this machine could run database servers for: real agents with real links to
- * the arena's masters, and servers in memory. Each has its primary in the north and two replicas in the south.
+ * Many groups beside a test cluster's own, more than this machine could run database servers for: real agents with real links to
+ * the test cluster's masters, and servers in memory. Each has its primary in the north and two replicas in the south.
  */
 final class InMemoryGroups implements AutoCloseable {
     private static final int MEMBERS = 3;

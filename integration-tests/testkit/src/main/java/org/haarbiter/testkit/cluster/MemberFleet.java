@@ -39,7 +39,7 @@ public final class MemberFleet implements AutoCloseable {
     /** The number of servers in each group. */
     static final int SERVERS = 3;
 
-    /** The second MySQL group. It has the other half of the shards, and is never struck: half of the bindings need both groups. */
+    /** The second MySQL group. It has the other half of the shards, and never gets a fault: half of the bindings need both groups. */
     static final String SECOND_GROUP = "members-b";
 
     /** The group of search clusters. */
@@ -441,7 +441,7 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     /**
-     * Waits until a running load has written the given number of lines into its new ledger. A strike timed by the clock could come
+     * Waits until a running load has written the given number of lines into its new ledger. A fault timed by the clock could come
      * before the load's first request: on a busy machine the load needs ten seconds to start.
      */
     public static void awaitLedger(String ledger, int lines, Future<?> load) throws IOException {

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import org.haarbiter.testkit.TestAccount;
 
 /**
- * Finds passwords that masters, agents or hactl have printed. When an arena ends, it searches all logs and switch logs, whatever was
+ * Finds passwords that masters, agents or hactl have printed. When a test cluster stops, it searches all logs and audit logs, whatever was
  * tried in it. Every answer of hactl is searched too. {@link #main} searches the reports of a whole test run.
  */
 public final class SecretLeakScanner {
@@ -26,7 +26,7 @@ public final class SecretLeakScanner {
 
     private SecretLeakScanner() {}
 
-    /** Searches the given directories recursively. Exits with 1 if a file contains a password of the lab. */
+    /** Searches the given directories recursively. Exits with 1 if a file contains a password of the testkit. */
     public static void main(String[] arguments) throws IOException {
         List<String> leaks = new ArrayList<>();
         for (String directory : arguments) {
@@ -40,7 +40,7 @@ public final class SecretLeakScanner {
         System.exit(leaks.isEmpty() ? 0 : 1);
     }
 
-    /** The passwords that every server of the lab knows. */
+    /** The passwords that every server of the testkit knows. */
     static SortedSet<String> testPasswords() {
         TreeSet<String> secrets = new TreeSet<>();
         for (TestAccount account : TestAccount.values()) {
@@ -50,7 +50,7 @@ public final class SecretLeakScanner {
     }
 
     /**
-     * Searches the files that an arena's processes have written for passwords.
+     * Searches the files that a test cluster's processes have written for passwords.
      *
      * @throws IllegalStateException if a file contains a password. The message gives the place, but not the password
      */
@@ -77,7 +77,7 @@ public final class SecretLeakScanner {
         failOnLeaks(leaks);
     }
 
-    /** Searches a text for the lab's passwords, and throws if it contains one. */
+    /** Searches a text for the testkit's passwords, and throws if it contains one. */
     static void assertNoLeaks(String source, String text) {
         failOnLeaks(findLeaks(source, text.getBytes(StandardCharsets.UTF_8), testPasswords()));
     }

@@ -17,7 +17,7 @@ import org.haarbiter.testkit.WriteWorkload;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Three Redis Sentinels over an arena's servers, whose own arbiter was ended before. */
+/** Three Redis Sentinels over a test cluster's servers, whose own arbiter was ended before. */
 public final class SentinelSystem implements HaSystem, AutoCloseable {
     private static final int SENTINELS = 3;
     private static final int FIRST_PORT = 17_801;
@@ -32,7 +32,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
         this.downAfterMillis = downAfterMillis;
     }
 
-    /** Ends the arena's arbiter, and leaves its servers as Sentinel's users have them. */
+    /** Stops the test cluster's arbiter, and leaves its servers as Sentinel's users have them. */
     public static void replaceArbiter(TestCluster cluster) throws IOException {
         cluster.stopArbiter();
         configureForSentinel(cluster.servers().group().servers());
@@ -114,7 +114,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
         try (Jedis root = server.connect(TestAccount.ROOT)) {
             return root.info("replication").contains("role:master") ? Optional.of(primaries.get(0)) : Optional.empty();
         } catch (JedisException e) {
-            // It is the one that was struck.
+            // It is the one that failed.
             return Optional.empty();
         }
     }

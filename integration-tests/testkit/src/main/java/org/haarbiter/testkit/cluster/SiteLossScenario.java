@@ -23,14 +23,14 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
-/** A trial in which a whole site is lost, with the masters' leader and the primaries of many groups in it. */
+/** A scenario in which a whole site is lost, with the masters' leader and the primaries of many groups in it. */
 public final class SiteLossScenario {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long POLL_NANOS = 5_000_000;
     private static final int WRITE_TIMEOUT_MILLIS = 200;
 
     /**
-     * The outcome of the trial, in ms from the loss.
+     * The outcome of the scenario, in ms from the loss.
      *
      * @param writeMillis when each group acknowledged a write again, in the order of the shards
      * @param dnsMillis when DNS showed the last of the new primaries
@@ -41,7 +41,7 @@ public final class SiteLossScenario {
     private SiteLossScenario() {}
 
     /**
-     * Builds the arena and the shards, lets the north be lost, and waits until every group takes writes again.
+     * Builds the test cluster and the shards, fails the north site, and waits until every group is writable again.
      *
      * @param groups 1 to 250
      * @param workDir the directory for all files

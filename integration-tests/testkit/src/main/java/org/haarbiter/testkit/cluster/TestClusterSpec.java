@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The plan of an arena.
+ * The specification of a test cluster.
  *
  * @param engine the kind of servers
  * @param members the number of servers in the group; 2 to 9
@@ -38,7 +38,7 @@ public record TestClusterSpec(
     public static final int LONG_LEASE_MILLIS = 10_000;
 
     /**
-     * The timing for tests that count switches, strike a certain primary, or allow no failed write. A busy machine holds everything up
+     * The timing for tests that count switches, fail a specific primary, or allow no failed write. A busy machine holds everything up
      * for a second now and then, and for longer where Java starts twice.
      */
     public static final String LONG_LEASE_PROFILE = "normal, lease-millis: " + LONG_LEASE_MILLIS;
