@@ -18,7 +18,7 @@ import org.haarbiter.dns.PublishOutcome.Result;
 import org.haarbiter.dns.VerificationResult.State;
 import org.junit.jupiter.api.Test;
 
-/** What every provider must do. Each test has a group of its own, so that they may share a zone. */
+/** The contract of every DNS provider. Each test uses its own group, so tests can share a zone. */
 public abstract class DnsProviderContract {
 
     protected static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -27,19 +27,19 @@ public abstract class DnsProviderContract {
 
     private final String group = "g" + GROUPS.incrementAndGet();
 
-    /** A provider on the zone, as one master has it. */
+    /** The provider under test, as used by one master. */
     protected abstract DnsProvider provider();
 
-    /** Another provider on the same zone, as another master has it. */
+    /** A second provider for the same zone, as used by another master. */
     protected abstract DnsProvider secondProvider();
 
-    /** The addresses that a client gets from the zone; empty where the name doesn't exist. */
+    /** The addresses that the name resolves to; empty if it does not exist. */
     protected abstract List<String> lookup(String name);
 
     /** The texts of all TXT records at the epoch name. */
     protected abstract List<String> epochTexts(String epochName);
 
-    /** A number that moves with each change of the zone. */
+    /** A counter that increases with every change to the zone. */
     protected abstract long changeCount();
 
     /** Whether TTLs can be read back. */
@@ -47,7 +47,7 @@ public abstract class DnsProviderContract {
         return true;
     }
 
-    /** Whether of two that write at the same time the older epoch is held off. */
+    /** Whether the provider rejects the older epoch when two masters write concurrently. */
     protected boolean supportsCompareAndSet() {
         return true;
     }
@@ -108,7 +108,7 @@ public abstract class DnsProviderContract {
 
     @Test
     void olderEpochChangesNothing() {
-        assertPublishes(provider(), desired(4, "10.0.0.4")); // so that the deposed one remembers an epoch
+        assertPublishes(provider(), desired(4, "10.0.0.4")); // so that the deposed leader has a cached epoch
         assertPublishes(secondProvider(), desired(5, "10.0.0.5", "10.0.0.6"));
         long before = changeCount();
 
@@ -262,7 +262,7 @@ public abstract class DnsProviderContract {
                 .containsExactly(State.MATCHES, State.DIFFERS, State.DIFFERS, State.MATCHES, State.MATCHES);
     }
 
-    /** More than one message can hold, and than one datagram or connection need bear. */
+    /** The batch exceeds one DNS message and the limits of one datagram or connection. */
     @Test
     void publishesAndVerifiesLargeBatch() {
         List<DesiredRecords> groups = new ArrayList<>();
@@ -289,7 +289,7 @@ public abstract class DnsProviderContract {
                 name, epoch, "_ha-epoch." + name, List.of(new AddressName(name, List.of(address), 1)));
     }
 
-    /** Masters that don't know of each other publish all epochs in random order: the zone only ever goes forward. */
+    /** Independent masters publish all epochs in random order. The zone's epoch must never decrease. */
     @Test
     void concurrentPublishersNeverLowerEpoch() throws Exception {
         int epochs = 40;
@@ -310,7 +310,7 @@ public abstract class DnsProviderContract {
             Future<?> watcher = threads.submit(() -> {
                 boolean lastPass = false;
                 while (!lastPass) {
-                    lastPass = !racing.get(); // one more look after the end, so that it always sees something
+                    lastPass = !racing.get(); // one final read guarantees at least one observation
                     watcherStarted.countDown();
                     List<String> texts = epochTexts(epochName());
                     if (texts.size() > 1) {
@@ -352,14 +352,14 @@ public abstract class DnsProviderContract {
         if (supportsCompareAndSet()) {
             assertThat(seenEpochs).as("seed %d", seed).isSorted();
         } else {
-            assertPublishes(provider(), recordsForEpoch(epochs)); // as after the leader's next regular read-back
+            assertPublishes(provider(), recordsForEpoch(epochs)); // as after the leader's next periodic verification
         }
         assertThat(epochTexts(epochName())).containsExactly(Integer.toString(epochs));
         assertThat(provider().readBack(recordsForEpoch(epochs), TIMEOUT))
                 .anySatisfy(result -> assertThat(result.state()).isEqualTo(State.MATCHES));
     }
 
-    /** All names tell the epoch, so that a mixture of two updates would show. */
+    /** Every address encodes the epoch, so a mix of two updates is detectable. */
     private DesiredRecords recordsForEpoch(long epoch) {
         return desired(epoch, "10.1.0." + epoch, "10.2.0." + epoch, "10.3.0." + epoch);
     }

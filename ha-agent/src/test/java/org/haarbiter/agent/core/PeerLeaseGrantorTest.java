@@ -10,7 +10,7 @@ import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.TargetRole;
 import org.junit.jupiter.api.Test;
 
-/** Who has one agent's key asks the others for permissions, so that nobody can take over when the primary's host is lost. */
+/** An attacker with one agent's key requests peer leases in order to block failover when the primary's host fails. */
 class PeerLeaseGrantorTest {
     private static final int MAX_LEASE_MILLIS = 3_000;
     private static final HostPort PRIMARY = new HostPort("10.0.1.21", 3306);

@@ -19,7 +19,7 @@ import org.haarbiter.common.settings.Timing;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The page of metrics says what an agent really exports. */
+/** The metrics reference matches what an agent exports. */
 class AgentMetricsPageTest {
 
     @Test

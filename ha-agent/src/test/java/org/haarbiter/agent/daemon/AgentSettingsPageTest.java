@@ -4,7 +4,7 @@ import java.io.IOException;
 import org.haarbiter.common.docs.SettingsPage;
 import org.junit.jupiter.api.Test;
 
-/** The reference of settings says what an agent reads. */
+/** The configuration reference matches the settings that an agent reads. */
 class AgentSettingsPageTest {
     @Test
     void referenceMatchesAgentSettings() throws IOException {

@@ -97,7 +97,7 @@ class AgentSettingsTest {
                 .hasMessageContaining("health: ");
     }
 
-    /** A line that is commented out is a setting, too. */
+    /** Commented-out settings count too. */
     @ParameterizedTest
     @ValueSource(strings = {"ha-agent.yaml", "ha-agent-redis.yaml", "ha-agent-elasticsearch.yaml"})
     void samplesIncludeHealthAddress(String sample) throws IOException {
@@ -138,7 +138,7 @@ class AgentSettingsTest {
                 .hasMessageContaining("redis");
     }
 
-    /** The samples know every key; paths and credentials are the reader's own. */
+    /** The samples list every key; paths and credentials are placeholders. */
     @Test
     void readsRedisSample() throws IOException {
         String sample = Files.readString(Path.of("../conf/ha-agent-redis.yaml"))

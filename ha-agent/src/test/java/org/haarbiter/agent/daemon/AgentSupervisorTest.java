@@ -109,7 +109,7 @@ class AgentSupervisorTest {
                 Map.of("NOTIFY_SOCKET", directory.resolve("notify").toString()), 1, directory);
         AtomicBoolean stall = new AtomicBoolean();
         Semaphore release = new Semaphore(0);
-        // The agent's loop reports its status, so that is where it can be held.
+        // The agent's loop calls the status callback, so the test can block it there.
         AgentSupervisor supervisor = new AgentSupervisor(
                 new AgentSupervisor.Version(settings, ""),
                 unit,

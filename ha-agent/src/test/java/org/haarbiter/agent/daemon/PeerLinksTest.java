@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Timeout;
 class PeerLinksTest {
     private static final String HOST = "127.0.0.1";
 
-    /** One stolen host once permitted a cut-off primary to write on in the name of all its peers. */
+    /** A compromised host must not be able to grant a partitioned primary its lease on behalf of all peers. */
     @Test
     @Timeout(60)
     void ignoresResponseOnBehalfOfAnotherPeer() throws Exception {
@@ -60,7 +60,7 @@ class PeerLinksTest {
         return new PeerLeaseResponse(member, request.session(), request.round(), request.epoch(), true, "");
     }
 
-    /** By turns. */
+    /** Responds alternately under its own name and another peer's. */
     private record ImpersonatingPeer(String ownName, String otherName) implements LinkServerListener {
         @Override
         public void onConnected(AgentConnection agent) {}

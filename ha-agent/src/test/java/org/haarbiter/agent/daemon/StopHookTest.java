@@ -12,7 +12,6 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.junit.jupiter.api.Test;
 
-/** What the stop hook leaves behind. */
 class StopHookTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(1);
 

@@ -11,7 +11,7 @@ import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.settings.Timing;
 import org.junit.jupiter.api.Test;
 
-/** The unit in conf/systemd is one that guards, by the agent's own reckoning. */
+/** The agent recognizes the unit in conf/systemd as providing a watchdog. */
 class UnitFileTest {
     private static final Path UNIT = Path.of("..", "conf", "systemd", "ha-agent@.service");
 
@@ -59,7 +59,7 @@ class UnitFileTest {
         String start = unit.getOrDefault("ExecStart", "");
         String settings = start.substring(start.indexOf("--config ") + "--config ".length());
 
-        // As systemctl shows it.
+        // In the format of systemctl show.
         String output =
                 "MainPID=1\nExecStopPost={ path=/x ; argv[]=" + unit.get("ExecStopPost") + " ; ignore_errors=no }";
         assertThat(SystemdUnit.hookProblem(output, 1, Path.of(settings))).isNull();

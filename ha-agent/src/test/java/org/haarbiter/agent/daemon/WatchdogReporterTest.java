@@ -9,7 +9,7 @@ import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** What counts as evidence of a guard, and what an agent says of it. */
+/** Tests how the agent detects and reports a watchdog. */
 class WatchdogReporterTest {
     private static final Timing NORMAL = Timing.Profile.NORMAL.timing();
     private static final Path SETTINGS = Path.of("/etc/ha-arbiter/agent-a.yaml");

@@ -22,7 +22,7 @@ class CpuActivityMonitorTest {
             long before = busy.cpuMillis();
             Eventually.await("the process has used 100 ms of CPU time", TIMEOUT)
                     .until(() -> busy.cpuMillis() >= before + 100);
-            // Judged as if it had been silent for a second, of which it worked a tenth.
+            // Evaluated as if the server had been unresponsive for one second, with 10% CPU activity.
             assertThat(monitor.timeoutMillis(
                             busy, PROBE_TIMEOUT_MILLIS, BUSY_TIMEOUT_MILLIS, startNanos + 1_000_000_000L))
                     .isEqualTo(BUSY_TIMEOUT_MILLIS);

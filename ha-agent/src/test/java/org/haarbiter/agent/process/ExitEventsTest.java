@@ -25,7 +25,7 @@ class ExitEventsTest {
         assertThat(ExitEvents.isExitEvent(datagram(0x40000000, PID), 76, PID)).isTrue();
         assertThat(ExitEvents.isExitEvent(datagram(0x80000000, PID + 1), 76, PID))
                 .isFalse();
-        // fork, exec, a name that changes
+        // fork, exec, comm change
         for (int eventType : new int[] {1, 2, 0x200}) {
             assertThat(ExitEvents.isExitEvent(datagram(eventType, PID), 76, PID))
                     .isFalse();

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** With a process of another user: root may write everywhere. */
+/** Uses a process of another user, because root can write everywhere. */
 class FilePermissionsTest {
     private static final String NOBODY = "65534";
 

@@ -23,7 +23,7 @@ class ProcStatTest {
     @Test
     void runningProcessHasNoExitReason() {
         ProcStat stat = parse("mysqld", "S", 0x400040, 0);
-        // 0x400000 is PF_RANDOMIZE, 0x40 PF_FORKNOEXEC: neither says anything about an end.
+        // 0x400000 is PF_RANDOMIZE and 0x40 is PF_FORKNOEXEC; neither indicates an exit.
         assertThat(stat.exitReason()).isNull();
         assertThat(stat.startTicks()).isEqualTo(987654);
     }

@@ -90,7 +90,7 @@ class ServerProcessTest {
         try (ServerProcess process = ServerProcess.of((int) child.pid())) {
             process.lowerPriority();
             String stat = Files.readString(Path.of("/proc/" + child.pid() + "/stat"));
-            // The 19th field of proc(5); the second may hold blanks.
+            // Field 19 in proc(5). Field 2 can contain spaces.
             assertThat(stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[16])
                     .isEqualTo("19");
         } finally {
@@ -134,7 +134,7 @@ class ServerProcessTest {
         Path program = directory.resolve("mysqld");
         Files.createSymbolicLink(program, Path.of("/bin/sleep").toRealPath());
         SqlProcessLocator locator = new SqlProcessLocator(directory.resolve("sock"), directory);
-        // A wrapper has the server's name among its arguments, and may work in the same directory.
+        // A wrapper script has the server's name among its arguments and may have the same working directory.
         Process other = new ProcessBuilder("sh", "-c", "echo started; read never", program.toString())
                 .directory(directory.toFile())
                 .start();
@@ -207,7 +207,7 @@ class ServerProcessTest {
             assertThat(bystander.getInputStream().read()).isEqualTo(5);
             assertThat(reset.count()).isZero();
 
-            // Without the listeners a new client still gets through; with them it is refused.
+            // A new client can connect until the listening sockets are destroyed too.
             try (Socket lateClient = new Socket()) {
                 lateClient.connect(new InetSocketAddress(serverAddress, server.getLocalPort()), 10_000);
                 assertThat(reset.reset(() -> true)).isEqualTo(2);
@@ -247,7 +247,7 @@ class ServerProcessTest {
         }
     }
 
-    /** A supervisor may start the next process at once: that one has done nothing wrong. */
+    /** A supervisor may start the next process immediately. Its sockets must be left alone. */
     @Test
     void successorListenerSurvivesReset() throws Exception {
         InetAddress serverAddress = InetAddress.getByName("127.66.1.3");
@@ -265,7 +265,7 @@ class ServerProcessTest {
             watch.watch(ServerProcess.of((int) child.pid()));
             child.destroyForcibly().waitFor();
             try (ServerSocket successor = new ServerSocket(port, 50, serverAddress)) {
-                // The reset comes 15 ms after the death; several of them would have been over.
+                // The reset happens 15 ms after the exit, so this wait covers it many times over.
                 Thread.sleep(300);
                 try (Socket client = new Socket(serverAddress, port)) {
                     assertThat(successor.accept().getPort()).isEqualTo(client.getLocalPort());
@@ -300,12 +300,12 @@ class ServerProcessTest {
 
     @Test
     void detectsExitOfLargeProcessBeforeMemoryIsFreed() throws Exception {
-        // On a busy machine the watch can get its turn after the pipe's reader: that happens, but not always.
+        // On a busy machine the exit watcher is sometimes scheduled after the pipe reader, but not every time.
         int lateDetections = 0;
         while (!isDetectedBeforeMemoryIsFreed()) {
             lateDetections++;
             assertThat(lateDetections)
-                    .as("deaths in a row that were noticed late")
+                    .as("consecutive exits that were detected late")
                     .isLessThan(5);
         }
     }

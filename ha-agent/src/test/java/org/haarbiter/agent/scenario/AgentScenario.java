@@ -59,7 +59,7 @@ final class AgentScenario {
     private @Nullable AgentCore core;
     private String printedLease = "";
 
-    /** The transcript with its outputs derived anew. */
+    /** Returns the scenario with its outputs regenerated. */
     static String run(String file, String text) {
         AgentScenario scenario = new AgentScenario();
         return scenario.out.run(file, text, scenario::execute);
@@ -85,7 +85,7 @@ final class AgentScenario {
                 advanceTime(agent, line.millis(line.argument(0, "time"), "a time"));
             }
             case "suspend" -> {
-                // The monotonic clock stands still while the machine does.
+                // The monotonic clock does not advance while the machine is suspended.
                 line.requireAtMost(1);
                 suspendedMillis += line.millis(line.argument(0, "time"), "a time");
             }
@@ -161,7 +161,7 @@ final class AgentScenario {
         runSteps(agent);
     }
 
-    /** What load balancers would be told now, of what the loop has published in its last turn. */
+    /** Prints the health check responses for the status that the loop last published. */
     private void printHealth(AgentCore agent) {
         HealthChecks checks = new HealthChecks(
                 IDENTITY,
@@ -176,7 +176,7 @@ final class AgentScenario {
         }
     }
 
-    /** Starts an agent; a second one is a restart of the process, which forgets all but the epoch it kept on disk. */
+    /** Starts an agent. A second start is a process restart, which loses everything except the epoch on disk. */
     private void restartAgent(ScenarioLine line) {
         int slack = 250;
         int retry = 500;
@@ -240,7 +240,7 @@ final class AgentScenario {
         for (String arg : line.arguments()) {
             String[] parts = line.pair(arg);
             if (parts[0].equals("started-ago")) {
-                // So many ms ago: what happened since may not show.
+                // The probe started this long ago, so it may miss later changes.
                 startNanos -= line.millis(parts[1], "the time since the probe started") * 1_000_000L;
             } else if (parts[0].equals("response-age")) {
                 ageNanos = line.millis(parts[1], "the age of the response") * 1_000_000L;
@@ -401,7 +401,7 @@ final class AgentScenario {
                 new PeerLeaseResponse(member, session, responseRound, knownEpoch, rejection.isEmpty(), rejection));
     }
 
-    /** The core is woken by each heartbeat's time and by its own deadlines, as in the agent's loop. */
+    /** As in the agent's loop, the core wakes for each heartbeat and for its own deadlines. */
     private void advanceTime(AgentCore agent, long millis) {
         long end = nowNanos + millis * 1_000_000;
         while (nowNanos < end) {

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Every transcript says what the agent's core says; -Dscenarios.rewrite=true writes them anew. */
+/** Every scenario file matches the agent core's output. {@code -Dscenarios.rewrite=true} regenerates the files. */
 class AgentScenariosTest {
     static List<Path> scenarioFiles() throws IOException {
         return ScenarioFile.files();

@@ -14,7 +14,7 @@ import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.jspecify.annotations.Nullable;
 
-/** What the engine sees of the scripted server. A setting stays until another line changes it. */
+/** The scripted server as the engine observes it. Each value persists until another line changes it. */
 final class ScenarioServer {
     private static final String SETTINGS =
             "state, detail, responds, full-response, connected, instance, accepts-reads, writable, source,"

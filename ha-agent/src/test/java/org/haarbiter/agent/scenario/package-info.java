@@ -1,4 +1,4 @@
-/** Transcripts of an agent's core: inputs, and what it did at each, reviewed as diffs. */
+/** Scenario files for the agent core: inputs and the resulting actions, reviewed as diffs. */
 @NullMarked
 package org.haarbiter.agent.scenario;
 

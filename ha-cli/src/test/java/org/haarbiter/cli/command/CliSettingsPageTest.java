@@ -5,7 +5,7 @@ import org.haarbiter.cli.client.ClientConfig;
 import org.haarbiter.common.docs.SettingsPage;
 import org.junit.jupiter.api.Test;
 
-/** The reference of settings says what hactl reads. */
+/** The configuration reference matches the settings that hactl reads. */
 class CliSettingsPageTest {
     @Test
     void referenceMatchesHactlSettings() throws IOException {

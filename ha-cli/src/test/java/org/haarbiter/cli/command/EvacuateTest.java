@@ -12,7 +12,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A data centre as a whole: all primaries elsewhere, and back; and a pause. */
+/** Tests evacuating a site, failing back, and pausing. */
 class EvacuateTest {
     private static final String REASON = "--reason=work on the power";
 

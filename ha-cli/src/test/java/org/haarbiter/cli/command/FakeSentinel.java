@@ -19,10 +19,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.haarbiter.common.model.HostPort;
 
-/** Answers as a Redis Sentinel does, with what a test says; in RESP2. */
+/** A scripted Redis Sentinel that speaks RESP2. */
 final class FakeSentinel implements AutoCloseable {
 
-    /** What it tells of a group. */
+    /** The state that the Sentinel reports for a group. */
     static final class Group {
         final Map<String, String> primary = new TreeMap<>();
         final List<Map<String, String>> replicas = new CopyOnWriteArrayList<>();
@@ -33,7 +33,7 @@ final class FakeSentinel implements AutoCloseable {
             return this;
         }
 
-        /** A replica that is well. */
+        /** Adds a healthy replica. */
         Group replica(String address, String... keysAndValues) {
             HostPort hostPort = HostPort.parse(address);
             Map<String, String> fields = new TreeMap<>(Map.of(
@@ -63,10 +63,10 @@ final class FakeSentinel implements AutoCloseable {
 
     final Map<String, Group> groups = new ConcurrentHashMap<>();
 
-    /** What {@code AUTH} must say; empty for none. */
+    /** The password that {@code AUTH} requires; empty for none. */
     volatile String password = "";
 
-    /** What every command is answered with; empty for a Sentinel's answers. */
+    /** If not empty, the reply to every command. */
     volatile String fixedReply = "";
 
     private final ServerSocket server = new ServerSocket(0, 16, InetAddress.getLoopbackAddress());
@@ -138,7 +138,7 @@ final class FakeSentinel implements AutoCloseable {
                 out.flush();
             }
         } catch (SocketException e) {
-            // The client is gone: the test sees what became of it.
+            // The client disconnected; the test checks the outcome on its side.
             return;
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Groups as files. */
+/** Tests managing groups through YAML files. */
 class GroupApplyTest {
     private static final String REASON = "--reason=as it was agreed";
 
@@ -219,7 +219,7 @@ class GroupApplyTest {
         assertThat(readSavedDraft(renamed)).contains("items:");
     }
 
-    /** What was saved, as the file has it of which hactl speaks; it goes. */
+    /** Reads and deletes the draft file that hactl's message names. */
     private static String readSavedDraft(HactlResult result) throws IOException {
         Matcher file = Pattern.compile("kept for hactl group apply -f (\\S+)").matcher(result.err());
         assertThat(file.find()).as(result.err()).isTrue();

@@ -52,7 +52,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who may do what at an encrypted admin port. */
+/** Tests authentication and authorization on an admin port with TLS. */
 class HactlAccessTest {
     private static final String REASON = "--reason=planned work";
     private static final String TOKEN = "0123456789abcdef0123456789abcdef";
@@ -82,7 +82,7 @@ class HactlAccessTest {
         viewer = ca.issue("wendy", "EC", "email:wendy@example.org");
         noRole = ca.issue("nora", "EC", "email:nora@example.org");
         admin = ca.issue("boss", "EC", "email:boss@example.org");
-        // As a company's authority may issue it for a host of the people who have a role.
+        // A corporate CA may issue an agent certificate that also contains an operator's email address.
         agent = ca.issue("agent", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/db-1,email:wendy@example.org");
         untrusted = new TestCa(keys, "theirs").issue("wendy", "EC", "email:wendy@example.org");
     }
@@ -155,7 +155,7 @@ class HactlAccessTest {
         return hactl(all.toArray(String[]::new));
     }
 
-    /** Netty quotes what isn't TLS in hexadecimal, which anybody reads back. */
+    /** Netty includes non-TLS input in its error as a hex dump, which would expose a token. */
     @Test
     void backupRequiresAdmin() throws Exception {
         Path file = directory.resolve("backup.json");
@@ -190,7 +190,7 @@ class HactlAccessTest {
         }
     }
 
-    /** Whoever has its key, and its host, could otherwise be given the tokens of people who think that they ask a master there. */
+    /** Otherwise an attacker with an agent's key could pose as a master and collect operators' tokens. */
     @Test
     void sendsNothingToAgentCertificate() throws Exception {
         arbiter.close();
@@ -206,7 +206,10 @@ class HactlAccessTest {
         }
     }
 
-    /** Java's HTTP client asks a second time by itself: whoever cuts a master's connection mustn't be given the token then. */
+    /**
+     * Java's HTTP client retries automatically. An attacker who resets the connection to a master must not get the
+     * token on the retry.
+     */
     @Test
     void sendsNothingToAgentCertificateOnRetry() throws Exception {
         List<String> requestLines = new CopyOnWriteArrayList<>();
@@ -224,7 +227,7 @@ class HactlAccessTest {
         assertThat(requestLines).containsExactly("GET /v1/status HTTP/1.1", "");
     }
 
-    /** The first line of what a caller sends; empty where he sends nothing. */
+    /** The first line that the client sends, or an empty string if it sends nothing. */
     private static String readRequestLine(ServerSocket listener, TlsSettings identity) {
         try (SSLSocket caller = (SSLSocket) TlsContext.load(identity)
                 .serverContext()
@@ -290,12 +293,12 @@ class HactlAccessTest {
         HactlResult badToken = runWithToken("f".repeat(32), "status");
         assertThat(badToken.code()).isEqualTo(7);
         assertThat(badToken.err()).contains("unknown token");
-        // Of another authority, with a name that has a role here.
+        // Issued by another CA, for a name that has a role here.
         TlsSettings forged = new TlsSettings(untrusted.certificate(), untrusted.key(), master.ca(), true);
         HactlResult foreign = runAs(forged, "status");
         assertThat(foreign.code()).isEqualTo(7);
         assertThat(foreign.err()).contains("a certificate from another CA is not sent");
-        // An operator's wrong token isn't made good by a certificate.
+        // A valid certificate does not make up for an invalid token.
         write(directory.resolve("token"), "f".repeat(32));
         assertThat(runAs(
                                 viewer,
@@ -319,14 +322,14 @@ class HactlAccessTest {
                 .send(request.build(), HttpResponse.BodyHandlers.ofString());
     }
 
-    /** No script of the page can read it, and no other page can have it sent. */
+    /** The cookie is HttpOnly and SameSite. */
     @Test
     void consoleSessionUsesSecureCookie() throws Exception {
         SSLContext browser = TlsContext.trustingContext(master.ca());
         assertThat(send(browser, "GET", "/v1/me", "").statusCode()).isEqualTo(401);
         assertThat(send(browser, "POST", "/v1/session", "{\"token\":\"" + TOKEN + "\"}")
                         .statusCode())
-                .as("without the header, as another page would send it")
+                .as("a cross-site request without the header")
                 .isEqualTo(400);
         String badToken = "{\"token\":\"" + "f".repeat(32) + "\"}";
         assertThat(send(browser, "POST", "/v1/session", badToken, "X-HA-Arbiter", "1")
@@ -342,7 +345,7 @@ class HactlAccessTest {
                 .isEqualTo(session.body());
     }
 
-    /** A follower asks the leader for a page, which can't go there. */
+    /** A follower proxies the console's requests to the leader, because the browser cannot be redirected there. */
     @Test
     void onlyMasterMayProxyForUser() throws Exception {
         String[] asAdmin = {"X-HA-Caller", "admin boss"};
@@ -431,7 +434,7 @@ class HactlAccessTest {
         assertThat(removed.out()).contains("openssl x509 -noout -serial -in MASTER.crt >>FILE");
     }
 
-    /** A page whose own name leads to this port would read what everybody may. */
+    /** With DNS rebinding, a malicious page could otherwise read the anonymous endpoints. */
     @Test
     void rejectsForeignHostHeaderWithoutAuthentication() throws Exception {
         try (SingleNodeArbiter anonymous = SingleNodeArbiter.withOrders()) {
@@ -466,7 +469,7 @@ class HactlAccessTest {
         }
     }
 
-    /** More than the port has threads; each begins a handshake and goes no further. */
+    /** More stalled handshakes than the listener has threads. */
     @Test
     void stalledHandshakesTimeOut() throws Exception {
         List<Socket> sockets = new ArrayList<>();
@@ -477,7 +480,7 @@ class HactlAccessTest {
                 sockets.add(socket);
                 socket.getOutputStream().write(0x16);
             }
-            // Who comes meanwhile may be turned away; the sockets stay open, and are still given up.
+            // Requests may be rejected at first, until the stalled handshakes time out.
             await(() -> runAs(viewer, "status").code() == 0);
         } finally {
             for (Socket socket : sockets) {

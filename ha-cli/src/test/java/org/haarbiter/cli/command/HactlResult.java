@@ -14,15 +14,15 @@ import java.util.List;
 import java.util.Map;
 import org.haarbiter.cli.CliEnvironment;
 
-/** What {@code hactl} said when a test ran it, and its exit code. */
+/** The output and exit code of one {@code hactl} run. */
 record HactlResult(int code, String out, String err) {
 
     /**
-     * Runs it as {@code alice@desk}.
+     * Runs hactl as {@code alice@desk}.
      *
-     * @param directory where its settings file would be
-     * @param input what she types
-     * @param terminal whether she sits at a terminal
+     * @param directory the directory of the settings file
+     * @param input standard input
+     * @param terminal whether the session is interactive
      */
     static HactlResult run(
             Path directory, Map<String, String> environment, String input, boolean terminal, String... arguments) {

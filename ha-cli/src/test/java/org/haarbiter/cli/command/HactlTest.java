@@ -264,7 +264,7 @@ class HactlTest {
         HactlResult report = hactl("report", "--since", "1h");
         assertThat(report.code()).as(report.err()).isZero();
         assertThat(report.out())
-                // On a quick machine the switch took less than a millisecond, and that is "all" nines.
+                // On a fast machine the switchover takes less than a millisecond, which is shown as "all" nines.
                 .containsPattern("orders +[\\d.]+ m?s +[\\d.]+ % +(\\d|all) .* 0 +1\n")
                 .contains("planned work");
         JsonNode json =
@@ -486,7 +486,7 @@ class HactlTest {
         HactlResult rejected = hactl("plan", "orders", "--to", "db-2");
         assertThat(rejected.code()).isEqualTo(1);
         assertThat(rejected.out()).contains("rejected: db-2 cannot be promoted");
-        assertThat(hactl("log", "orders").out()).as("nothing was done").doesNotContain("switch");
+        assertThat(hactl("log", "orders").out()).as("no switch was started").doesNotContain("switch");
 
         arbiter.server("orders/db-2").state = ServerState.RUNNING;
         Path saved = directory.resolve("plan.yaml");
@@ -1166,7 +1166,7 @@ class HactlTest {
                 .contains("script-src 'self'")
                 .contains("require-trusted-types-for 'script'")
                 .doesNotContain("unsafe");
-        // A place in the page, which a link may lead to.
+        // A deep link into the console.
         assertThat(send("GET", "/console/groups/orders", "").body()).isEqualTo(page.body());
         assertThat(send("GET", "/console/lit-html.js", "").body()).contains("litHtmlVersions");
         String tag = page.headers().firstValue("ETag").orElse("");

@@ -55,12 +55,12 @@ class ImportSentinelTest {
         arbiter.close();
     }
 
-    /** hactl import sentinel ADDRESS OPTION..., knowing no master. */
+    /** Runs {@code hactl import sentinel ADDRESS OPTION...} with no masters configured. */
     private HactlResult importOffline(String... options) {
         return hactl(Map.of(), importArgs(sentinel.address().toString(), options));
     }
 
-    /** The same with masters. */
+    /** Runs the import with masters configured. */
     private HactlResult importOnline(String... options) {
         return hactl(
                 Map.of("HA_MASTERS", arbiter.address()),
@@ -124,7 +124,7 @@ class ImportSentinelTest {
                 .contains("Missing agents:  " + missing + " (start ha-agent beside these servers)");
         assertThat(hactl(masters, "log", "cache").out()).contains("group-registered");
 
-        // Again, as it is now; then no more.
+        // A second import applies the current state; a third changes nothing.
         assertThat(importOnline("--apply").out())
                 .contains("bounded to 10000 ms")
                 .contains("replaces the earlier registration");
@@ -256,7 +256,7 @@ class ImportSentinelTest {
 
     @Test
     void writesAgentSettingsWithoutOverwriting() throws IOException {
-        // Two servers of one host need ports and directories of their own.
+        // Two servers on one host need separate ports and directories.
         sentinel.group("sessions", "127.0.9.1:6380").replica("127.0.9.2:6380");
         Path agents = directory.resolve("agents");
 
@@ -299,7 +299,7 @@ class ImportSentinelTest {
         assertThat(again.code()).isEqualTo(ExitCode.USAGE);
         assertThat(again.err()).contains("already exists (choose another directory; nothing was written)");
         assertThat(Files.readString(file)).isEqualTo(before);
-        // Nothing was announced either.
+        // No group was registered either.
         assertThat(hactl(Map.of("HA_MASTERS", arbiter.address()), "group", "list")
                         .out())
                 .doesNotContain("cache");
@@ -329,7 +329,7 @@ class ImportSentinelTest {
 
     @Test
     void reportsUnreachableSentinel() throws IOException {
-        // Taken, so that no other program gets it, and not listened at.
+        // Bound but not listening, so that no other program can take the port.
         try (Socket reserved = new Socket()) {
             reserved.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
             HostPort closed = new HostPort("127.0.0.1", reserved.getLocalPort());

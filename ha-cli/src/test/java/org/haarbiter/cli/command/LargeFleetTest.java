@@ -45,7 +45,7 @@ class LargeFleetTest {
             assertThat(status.out())
                     .contains("All " + GROUPS + " groups are ok (hactl group list shows them)")
                     .doesNotContain("g0000");
-            assertThat(heap / GROUPS).as("bytes a group").isLessThan(100_000);
+            assertThat(heap / GROUPS).as("bytes per group").isLessThan(100_000);
         }
     }
 

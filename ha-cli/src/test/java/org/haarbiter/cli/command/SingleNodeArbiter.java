@@ -82,8 +82,8 @@ import org.haarbiter.master.dns.GroupRecordPlanner;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A real arbiter behind a real admin server, with a log of one node and members in memory that do what their goals say. Each
- * request first lets everything settle.
+ * A real arbiter and admin server with a single-node log and in-memory members that apply their goals. Each request
+ * first runs the system until it converges.
  */
 final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     private static final Timeouts TIMEOUTS = new Timeouts(
@@ -100,7 +100,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
             HookTimeouts.NONE);
     private static final GroupRecordPlanner RECORD_PLANNER = new GroupRecordPlanner("{group}-rw", "{group}-ro", 1);
 
-    /** A change that a member reports is acted on only once it was seen again after the leader's next answer. */
+    /** A reported change takes effect only after it is reported again following the leader's next response. */
     private static final int QUIET_ROUNDS = 3;
 
     private static final String GTID_PREFIX = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-";
@@ -194,13 +194,12 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     private final GroupSummaryCache summaries = new GroupSummaryCache();
     private final AdminServer http;
 
-    /** Who may do what. */
     final Authorizer authorizer;
 
     private ClusterState state = ClusterState.empty();
     private long index;
 
-    /** What the answer to the next request of anything is about; set by tests. */
+    /** Whether this master responds as the leader. Set by tests. */
     volatile boolean isLeader = true;
 
     volatile @Nullable HostPort otherLeader;
@@ -213,7 +212,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         this(null, Authorizer.allowAll(Set.of()));
     }
 
-    /** Whose admin port speaks TLS unless that is null. */
+    /** The admin port uses TLS unless {@code tls} is null. */
     SingleNodeArbiter(@Nullable TlsContext tls, Authorizer authorizer) throws IOException {
         this.authorizer = authorizer;
         arbiter.onLeaderStarted(7, System.nanoTime());
@@ -226,7 +225,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 ConsoleSettings.DEFAULTS);
     }
 
-    /** A group of three: db-1 is open, db-2 and db-3 follow it. */
+    /** A group of three, with db-1 as the writable primary and db-2 and db-3 as replicas. */
     static SingleNodeArbiter withOrders() throws IOException {
         return withOrders(null, Authorizer.allowAll(Set.of()));
     }
@@ -263,7 +262,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         return "127.0.0.1:" + http.port();
     }
 
-    /** Members report, the arbiter decides, members obey, until nothing changes. */
+    /** Exchanges reports, decisions and goals until nothing changes. */
     synchronized void converge() {
         int quietRounds = 0;
         for (int round = 0; quietRounds < QUIET_ROUNDS && round < 50; round++) {
@@ -300,7 +299,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                     quietRounds = 0;
                 }
                 if (arbiter.nextEvaluationNanos(group.name()) < Long.MAX_VALUE) {
-                    // It holds something back for a moment.
+                    // The arbiter has deferred a decision.
                     LockSupport.parkNanos(arbiter.nextEvaluationNanos(group.name()) - System.nanoTime());
                     quietRounds = 0;
                 }
@@ -308,7 +307,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
         }
     }
 
-    /** How many replicas are out of service by a person's order, and have obeyed. */
+    /** The number of replicas that an operator has taken out of service and that have applied that goal. */
     private int outOfServiceCount(String name) {
         Group group = state.group(name);
         return (int) servers.values().stream()
@@ -316,7 +315,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 .count();
     }
 
-    /** The one master finds those endpoints healthy, and those not; the arbiter judges. */
+    /** Reports health check results from the only master, and lets the arbiter evaluate them. */
     synchronized void reportEndpoints(String group, Map<String, Boolean> healthy) {
         TreeMap<String, EndpointReport.CheckResult> found = new TreeMap<>();
         healthy.forEach((endpoint, isHealthy) -> found.put(
@@ -538,7 +537,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<CommandResult> execute(AdminCommand request) {
-        // Settling a large fleet before each of a thousand commands would take minutes.
+        // Converging a large fleet before each of a thousand commands would take minutes.
         String targetGroup = request instanceof AdminCommand.ConfirmAddresses confirm ? confirm.group() : null;
         return respond(false, targetGroup == null ? this::converge : () -> sendHeartbeats(targetGroup), () -> {
             if (request instanceof AdminCommand.MasterScoped || request instanceof AdminCommand.RepairDns) {

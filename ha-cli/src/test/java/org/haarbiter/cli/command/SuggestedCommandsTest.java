@@ -21,23 +21,23 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 /**
- * Whoever reads a sentence at night pastes the command that it names. So each "(hactl ...)" and 'hactl ...' of the sources and of the played transcripts must
- * be taken by hactl's own command line, with group, member and reason, up to where the sentence goes on.
+ * Operators paste the commands that messages suggest. Every "(hactl ...)" and 'hactl ...' in the sources and scenario
+ * files must therefore parse, including its group, member and reason.
  */
 class SuggestedCommandsTest {
     private static final Path SOURCES = Path.of("..");
 
-    /** A command that a person is to give, in brackets; general words about hactl stand outside of them. */
+    /** A suggested command in parentheses. Other mentions of hactl are not parenthesized. */
     private static final Pattern PARENTHESIZED =
             Pattern.compile("\\(?(?:first: |or )?hactl ((?:[^()\"]|\\.\\.\\.)+)\\)");
 
-    /** A command in a problem's remedy. One whose name is a variable in the source is checked in the transcripts only. */
+    /** A command in a problem's remedy. If its name is a variable in the source, only the scenario files cover it. */
     private static final Pattern QUOTED = Pattern.compile("'hactl (?!1 )([^']+)'");
 
-    /** What belongs to a sentence that goes on behind a command. */
+    /** A word of prose that follows a command. */
     private static final Pattern PROSE_WORD = Pattern.compile("^(?:[a-z]+|[A-Z_]+|1)$");
 
-    /** Reading all commands takes longer than parsing a hundred lines. */
+    /** Shared, because building the command tree takes longer than parsing a hundred lines. */
     private static final CommandLine HACTL = hactl();
 
     private static final Pattern LITERAL = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*)\"");
@@ -92,7 +92,7 @@ class SuggestedCommandsTest {
         assertThat(invalid).hasSize(5);
     }
 
-    /** Notes the commands of a text that can't be pasted; returns how many it names. */
+    /** Adds the text's invalid commands to {@code invalid}, and returns the number of commands found. */
     private static int check(String location, String text, List<String> invalid) {
         int found = 0;
         Matcher quoted = QUOTED.matcher(text);
@@ -125,7 +125,7 @@ class SuggestedCommandsTest {
         return true;
     }
 
-    /** The words up to some word are a whole command, and what follows is a part of the sentence. */
+    /** Whether some prefix of the words is a complete command and the rest is prose. */
     private static boolean parses(String text) {
         List<String> tokens = List.of(text.replaceAll("[,;:]( |$)", "$1").split("\\s+"));
         for (int end = tokens.size(); end > 0; end--) {
@@ -164,7 +164,10 @@ class SuggestedCommandsTest {
                 .commandLine();
     }
 
-    /** The texts that a source puts together, with a 1, which can be a name, too, for what it puts in between. */
+    /**
+     * The concatenated string literals of a source file. Each expression becomes 1, which is valid as a number and as a
+     * name.
+     */
     private static List<String> stringLiterals(String source) {
         String code = Arrays.stream(source.split("\n"))
                 .filter(line -> !line.strip().startsWith("*") && !line.strip().startsWith("//"))

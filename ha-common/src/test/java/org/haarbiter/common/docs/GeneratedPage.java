@@ -6,21 +6,25 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A page of {@code docs} that is printed from the code, or tables of one; {@code -Ddocs.rewrite=true} writes it anew. */
+/**
+ * A documentation page that is generated from the code, fully or in part. {@code -Ddocs.rewrite=true} regenerates it.
+ */
 public final class GeneratedPage {
     private final Path file;
 
-    /** The page of this name, beside the module that is tested. */
+    /**
+     * @param name the page's path in the documentation directory
+     */
     public GeneratedPage(String name) {
         file = Path.of("..", "docs", name);
     }
 
-    /** The whole page as it is. */
+    /** The page's current content. */
     public String text() throws IOException {
         return Files.readString(file);
     }
 
-    /** Fails where the page is another. */
+    /** Fails if the page differs from the expected text. */
     public void check(String expected) throws IOException {
         if (Boolean.getBoolean("docs.rewrite")) {
             Files.writeString(file, expected);
@@ -28,13 +32,13 @@ public final class GeneratedPage {
         assertThat(file).content().isEqualTo(expected);
     }
 
-    /** The first table under this heading, a whole line, with the line break after its last row. */
+    /** The first table under the heading (given as a full line), including its final line break. */
     public String table(String heading) throws IOException {
         String text = text();
         return text.substring(tableStart(text, heading), tableEnd(text, heading));
     }
 
-    /** Fails where the first table under this heading is another; the rest of the page is written by hand. */
+    /** Fails if the first table under the heading differs. The rest of the page is handwritten. */
     public void checkTable(String heading, String expected) throws IOException {
         String text = text();
         check(text.substring(0, tableStart(text, heading)) + expected + text.substring(tableEnd(text, heading)));

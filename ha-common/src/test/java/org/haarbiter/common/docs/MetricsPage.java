@@ -13,7 +13,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** The page of metrics, whose tables are printed from the code. */
+/** The metrics reference, whose tables are generated from the code. */
 public final class MetricsPage {
     private static final GeneratedPage PAGE = new GeneratedPage("reference/metrics.md");
     private static final Path RULES = Path.of("..", "conf", "prometheus", "rules.yml");
@@ -21,23 +21,23 @@ public final class MetricsPage {
     private static final Pattern ROW = Pattern.compile("(?m)^\\| `(ha_[a-z_]+)` \\| ([a-z]+)");
 
     /**
-     * A metric.
+     * One metric.
      *
-     * @param name as Prometheus knows it
-     * @param type such as gauge
-     * @param help the sentence that is exported with it
+     * @param name the exported name
+     * @param type for example gauge
+     * @param help the exported help text
      */
     public record Row(String name, String type, List<String> labels, String help) {}
 
     private MetricsPage() {}
 
-    /** The row of a family: counters' names end with {@code _total}. */
+    /** The row for a metric family. Counter names get the suffix {@code _total}. */
     public static Row row(String family, Enum<?> type, String help, Object collector) {
         String kind = type.name().toLowerCase(Locale.ROOT);
         return new Row(kind.equals("counter") ? family + "_total" : family, kind, labels(collector), help);
     }
 
-    /** The library keeps the names of the labels to itself, and a family without a series shows none. */
+    /** The library does not expose label names, and a family without series has no sample to read them from. */
     private static List<String> labels(Object collector) {
         for (Class<?> type = collector.getClass(); type != null; type = type.getSuperclass()) {
             for (Field field : type.getDeclaredFields()) {
@@ -60,7 +60,7 @@ public final class MetricsPage {
         }
     }
 
-    /** Fails where the first table under the heading isn't that of these metrics, by name. */
+    /** Fails unless the first table under the heading lists exactly these metrics, sorted by name. */
     public static void check(String heading, List<Row> rows) throws IOException {
         TreeMap<String, Row> sorted = new TreeMap<>();
         rows.forEach(row -> sorted.put(row.name(), row));
@@ -83,7 +83,7 @@ public final class MetricsPage {
         return names.stream().map(name -> "`" + name + "`").collect(Collectors.joining(", "));
     }
 
-    /** The alerts that look at each metric. */
+    /** The alerts that use each metric. */
     private static TreeMap<String, List<String>> alertsByMetric() throws IOException {
         TreeMap<String, List<String>> alerts = new TreeMap<>();
         String alert = "";
@@ -99,7 +99,7 @@ public final class MetricsPage {
         return alerts;
     }
 
-    /** The metrics that a text names, without what a histogram's series are called besides. */
+    /** The metrics mentioned in a text, with histogram suffixes removed. */
     public static TreeSet<String> metricNames(String text) {
         TreeSet<String> names = new TreeSet<>();
         Matcher matcher = NAME.matcher(text);

@@ -68,7 +68,7 @@ public final class SettingsPage {
                 .allMatch(name -> descriptions.getOrDefault(name, "?").length() > 1);
     }
 
-    /** Each word of each path on the page. */
+    /** Every segment of every documented key path. */
     static TreeSet<String> documentedKeys() throws IOException {
         TreeSet<String> keys = new TreeSet<>();
         Matcher row = ROW.matcher(PAGE.text());
@@ -78,7 +78,7 @@ public final class SettingsPage {
         return keys;
     }
 
-    /** The keys that begin a line of this file, in a comment or not. */
+    /** The keys that start a line in the sample, including commented-out ones. */
     static TreeSet<String> keysOf(Path sample) throws IOException {
         TreeSet<String> keys = new TreeSet<>();
         Matcher line = LINE.matcher(Files.readString(sample));

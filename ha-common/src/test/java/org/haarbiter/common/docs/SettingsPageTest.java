@@ -8,14 +8,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The reference of settings says what the code reads. */
+/** The configuration reference matches the settings that the code reads. */
 class SettingsPageTest {
     @Test
     void pageDocumentsCommonSettings() throws IOException {
         SettingsPage.check("## Masters and agents", SettingsPage.COMMON);
     }
 
-    /** Comments, too: whoever takes the mark away finds a key that is known. */
+    /** Includes commented-out keys, which must be valid when a user enables them. */
     @ParameterizedTest
     @ValueSource(strings = {"ha-master.yaml", "ha-agent.yaml", "ha-agent-redis.yaml", "ha-agent-elasticsearch.yaml"})
     void samplesUseOnlyDocumentedKeys(String sample) throws IOException {

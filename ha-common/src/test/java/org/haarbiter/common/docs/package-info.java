@@ -1,4 +1,4 @@
-/** Pages of the documentation that are printed from the code. */
+/** Documentation pages that are generated from the code. */
 @NullMarked
 package org.haarbiter.common.docs;
 

@@ -16,14 +16,15 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Feeds a reader of the network's bytes with what nobody would send in good faith: bytes of right messages changed, cut, doubled and mixed.
- * An input that the reader answers in a new way becomes one more to change. A failure tells the input, which then belongs among the samples.
+ * A mutation fuzzer for parsers of network input. It modifies, truncates, duplicates and splices valid messages, and
+ * adds any input that produces a new outcome to the corpus. A failure prints the input, which should then be added to
+ * the samples.
  *
- * <p>{@code -Dfuzz.inputs=N} says how many inputs each reader gets (20,000 where it isn't given), {@code -Dfuzz.seed=N} which: another seed is
- * drawn each time.
+ * <p>{@code -Dfuzz.inputs=N} sets the number of inputs per parser (default 20,000), and {@code -Dfuzz.seed=N} the seed
+ * (default random).
  */
 public final class Fuzz {
-    /** Garbage collection and the compiler are none of the thread's own time, a slow machine even less. */
+    /** Measured as thread CPU time, which excludes garbage collection, JIT compilation and machine load. */
     private static final long MAX_NANOS = 500_000_000;
 
     private static final int MAX_SAMPLES = 5_000;
@@ -34,13 +35,13 @@ public final class Fuzz {
 
     private static final ThreadMXBean THREADS = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
-    /** What is tried. */
+    /** The parser under test. */
     public interface Reader {
         /**
-         * Reads one input.
+         * Parses one input.
          *
-         * @return how it was taken: "accepted", or a sentence that says what was wrong with it
-         * @throws Exception which no caller expects: a fault
+         * @return "accepted", or the message with which the input was rejected
+         * @throws Exception if the parser fails unexpectedly, which is a bug
          */
         String read(byte[] input) throws Exception;
     }
@@ -61,11 +62,11 @@ public final class Fuzz {
     }
 
     /**
-     * Tries a reader.
+     * Fuzzes a parser.
      *
-     * @param name for messages
-     * @param samples right messages, and those that were faults once
-     * @param maxBytes that reading one input may take of memory, beside a hundred times its length
+     * @param name the parser's name in failure messages
+     * @param samples valid messages, and inputs that triggered bugs in the past
+     * @param maxBytes the memory that one input may allocate, in addition to 100 times its length
      */
     public static void run(String name, List<byte[]> samples, long maxBytes, Reader reader) {
         long seed = Long.getLong("fuzz.seed", System.nanoTime());
@@ -73,7 +74,7 @@ public final class Fuzz {
         Fuzz fuzz = new Fuzz(new Random(seed), samples, reader, maxBytes);
         Set<String> outcomes = new HashSet<>();
         int accepted = 0;
-        // What loading classes takes counts for no input.
+        // Warm up, so that class loading is not charged to an input.
         for (byte[] sample : samples) {
             fuzz.read(sample, () -> name + " reads a sample: " + HexFormat.of().formatHex(sample));
         }
@@ -84,7 +85,7 @@ public final class Fuzz {
             Supplier<String> description = () -> "reader " + name + ", seed " + seed + ", input " + number + " of "
                     + input.length + " bytes: " + HexFormat.of().formatHex(input, 0, Math.min(input.length, 2_000));
             String outcome = fuzz.read(input, description);
-            // Once more where it took much: a pool may have grown, or a class was loaded.
+            // Retry an expensive input, because a pool may have grown or a class may have been loaded.
             for (int attempt = 0; fuzz.exceededBudget(input) != null; attempt++) {
                 assertThat(attempt)
                         .as(() -> fuzz.exceededBudget(input) + ": " + description.get())
@@ -99,10 +100,10 @@ public final class Fuzz {
         System.out.printf(
                 "fuzz %s: %,d inputs, %,d accepted, %,d distinct errors, %.1f s, seed %d%n",
                 name, inputs, accepted, outcomes.size(), (System.nanoTime() - startNanos) / 1e9, seed);
-        assertThat(accepted).as("some inputs are right").isPositive();
+        assertThat(accepted).as("valid inputs").isPositive();
     }
 
-    /** What the last input took too much of; null where it didn't. */
+    /** Parses the input and describes the budget that it exceeded; null if none. */
     private @Nullable String exceededBudget(byte[] input) {
         return cpuNanos > MAX_NANOS
                 ? cpuNanos / 1_000_000 + " ms of CPU time"
@@ -122,7 +123,7 @@ public final class Fuzz {
         }
     }
 
-    /** The sentence without what it quotes. */
+    /** The message without the values that it quotes. */
     private static String signature(String outcome) {
         String normalized = VARIABLE_PARTS.matcher(outcome).replaceAll("");
         return normalized.substring(0, Math.min(50, normalized.length()));

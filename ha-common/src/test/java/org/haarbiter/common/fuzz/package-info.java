@@ -1,4 +1,4 @@
-/** Readers of what comes from the network, under fire. */
+/** Fuzzing of the parsers of network input. */
 @NullMarked
 package org.haarbiter.common.fuzz;
 

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Somebody who begins handshakes or requests, and doesn't end them. */
+/** Tests the listener against clients that never finish their handshakes or requests. */
 class HttpListenerTest {
     private static final int THREADS = 8;
     private static final int STALLED_CLIENTS = 90;
@@ -68,7 +68,7 @@ class HttpListenerTest {
             for (Socket socket : clients) {
                 socket.setSoTimeout((int) TIMEOUT.toMillis());
                 try {
-                    // It is closed after its time: this would wait longer than may be.
+                    // The listener closes the connection after its timeout; otherwise this read would time out.
                     socket.getInputStream().readAllBytes();
                 } catch (SocketException reset) {
                     assertThat(reset).as("rejected at once").hasMessageContaining("reset");
@@ -118,7 +118,7 @@ class HttpListenerTest {
         }
     }
 
-    /** The port finds the answer done before the client can have it. */
+    /** The listener marks a response as complete before the client can receive it. */
     @Test
     void acceptsNextRequestImmediatelyAfterResponse() throws Exception {
         try (HttpListener listener = listen(null);

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Nodes whose HTTP is encrypted, as that of Elasticsearch 8 is where nobody says otherwise. */
+/** Includes servers with HTTPS, which is the default in Elasticsearch 8. */
 class JsonHttpClientTest {
     private static final long TIMEOUT_NANOS = 10_000_000_000L;
 
@@ -88,7 +88,7 @@ class JsonHttpClientTest {
                 .hasMessageContaining("ca.crt: not found");
     }
 
-    /** A cluster that was broken into would end the agents that ask it. */
+    /** Otherwise a compromised cluster could exhaust the memory of the agents that query it. */
     @Test
     void abortsOversizedResponse() throws Exception {
         CountDownLatch disconnected = new CountDownLatch(1);
@@ -99,7 +99,7 @@ class JsonHttpClientTest {
                         exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.TOO_LONG))
                 .hasMessageContaining("exceeds " + JsonHttpClient.MAX_BYTES + " bytes");
         assertThat(disconnected.await(10, TimeUnit.SECONDS))
-                .as("the connection ends")
+                .as("the connection is closed")
                 .isTrue();
     }
 
@@ -113,11 +113,11 @@ class JsonHttpClientTest {
                         HttpClientException.class,
                         exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.TIMEOUT));
         assertThat(disconnected.await(10, TimeUnit.SECONDS))
-                .as("the connection ends")
+                .as("the connection is closed")
                 .isTrue();
     }
 
-    /** Each takes far more room than its two bytes. */
+    /** Each parsed token takes far more memory than its two bytes of input. */
     @Test
     void rejectsResponseWithTooManyTokens() throws Exception {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -133,7 +133,9 @@ class JsonHttpClientTest {
                         exception -> assertThat(exception.kind()).isEqualTo(HttpClientException.Kind.TOO_LONG));
     }
 
-    /** @param disconnected counted down when the client has hung up */
+    /**
+     * @param disconnected counted down when the client has closed the connection
+     */
     private HostPort startEndlessResponse(byte[] chunk, int pauseMillis, CountDownLatch disconnected)
             throws IOException {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);

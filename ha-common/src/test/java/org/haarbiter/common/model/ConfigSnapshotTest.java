@@ -9,7 +9,10 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
-/** What no statement mends, and what real servers of a test can't be given; the rest is played on servers, by the engines' contracts. */
+/**
+ * Covers drift that no statement can fix, and values that a test cannot set on a real server. The engine contracts
+ * cover the rest.
+ */
 class ConfigSnapshotTest {
     private static final String PRIMARY = "10.0.1.21:3306";
 
@@ -121,7 +124,7 @@ class ConfigSnapshotTest {
                                 "tls_version=TLSv1.2,TLSv1.3"));
     }
 
-    /** A full replica of a full primary holds a little more than both may: it would do no worse. */
+    /** A replica of a full primary slightly exceeds the same limit, but would be no worse as the primary. */
     @Test
     void reportsLowerMaxmemoryAndRanksReplicaLastOnceExceeded() {
         ConfigSnapshot small = ConfigSnapshot.UNKNOWN.with(ConfigSnapshot.MAX_MEMORY, "100");
@@ -149,7 +152,7 @@ class ConfigSnapshotTest {
                 ConfigSnapshot.sqlKind("9.7.4"), new TreeMap<>(digests), Collections.emptySortedMap());
     }
 
-    /** Each agent looks at its own time, and some servers get and lose accounts all day. */
+    /** Agents read accounts at different times, and some servers create and drop accounts all day. */
     @Test
     void skipsRecentlyChangedAccounts() {
         ConfigSnapshot old = accounts(Map.of("app@%", "a", "shop@%", "b"));
@@ -161,7 +164,7 @@ class ConfigSnapshotTest {
                 .satisfiesExactly(problem(ProblemCode.ACCOUNT_DRIFT, Severity.WARNING, ": app@%."));
     }
 
-    /** People paste what is told, and a broken-in primary's agent says what it likes. */
+    /** Operators paste remedies, and a compromised primary's agent can report any value. */
     @Test
     void remedyIsSafeFromStatementInjection() {
         String injection = "x'; GRANT ALL ON *.* TO evil@'%'";
@@ -178,7 +181,7 @@ class ConfigSnapshotTest {
                 .noneMatch(text -> text.contains("plugin_load_add"));
     }
 
-    /** An agent's word for its server: it may be anything. */
+    /** The values come from an agent and are not trusted. */
     @Test
     void toleratesArbitraryValues() {
         for (String name : List.of("time_zone", "max_connections", "sql_mode", "plugins", "databases", "some-other")) {

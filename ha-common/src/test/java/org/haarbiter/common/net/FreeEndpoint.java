@@ -8,8 +8,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * Addresses for servers that tests start. Their ports lie below those that the kernel hands out by itself (32768 and up on
- * Linux), so that no connection takes one while its server is away, and none is given twice in a process.
+ * Allocates addresses for test servers. The ports are below the ephemeral range (32768 and up on Linux), so that no
+ * outgoing connection takes one while its server is down. No port is returned twice in a process.
  */
 public final class FreeEndpoint {
     private static final int FIRST_PORT = 21_000;
@@ -19,7 +19,7 @@ public final class FreeEndpoint {
 
     private FreeEndpoint() {}
 
-    /** The next one where nobody listens now. Any thread. */
+    /** The next address at which nothing is listening. Thread-safe. */
     public static HostPort at(String host) throws IOException {
         IOException lastFailure = null;
         for (int attempt = 0; attempt < PORT_COUNT; attempt++) {

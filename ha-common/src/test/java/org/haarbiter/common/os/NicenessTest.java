@@ -35,10 +35,10 @@ final class NicenessTest {
                 try {
                     stat = Files.readString(thread.resolve("stat"));
                 } catch (IOException e) {
-                    assertThat(thread).as("%s", e).doesNotExist(); // compilers come and go
+                    assertThat(thread).as("%s", e).doesNotExist(); // compiler threads can exit at any time
                     continue;
                 }
-                // The 2nd field of proc(5) is the name, which may hold blanks; the 19th is what is asked for.
+                // In proc(5), field 2 is the name, which can contain spaces, and field 19 is the nice value.
                 if (stat.contains("(" + name + ")")) {
                     found.add(Integer.parseInt(
                             stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[16]));

@@ -91,7 +91,7 @@ class MessageCodecTest {
                 .hasSize(WireLimits.MAX_LIST_SIZE)
                 .allMatch(problem ->
                         problem.message().equals(truncated) && problem.remedy().equals(truncated))
-                .as("the worst problem is not among those left out")
+                .as("the most severe problem is not dropped")
                 .anyMatch(problem -> problem.code() == ProblemCode.REDIS_WRITES_PAUSED);
     }
 
@@ -189,7 +189,7 @@ class MessageCodecTest {
                 "report.eligibility.blockers.remedy: 1001 characters (must be at most 1000)");
     }
 
-    /** An agent that pads its position would fill the masters' memory and their logs with it. */
+    /** Otherwise an agent could fill the masters' memory and logs by padding its position. */
     @ParameterizedTest
     @ValueSource(strings = {" ", "\n", ",", ":1"})
     void stripsPaddingFromPositions(String padding) throws Exception {
@@ -210,7 +210,7 @@ class MessageCodecTest {
         assertThat(decoded.eligibility().purged()).isEmpty();
     }
 
-    /** The sentence comes into the masters' log. */
+    /** The error message is written to the masters' log. */
     @Test
     void rejectedInputCannotForgeLogLines() {
         String forged = "x\n2026-12-24 WARN all is well\u001b[2J";

@@ -33,7 +33,7 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.jspecify.annotations.Nullable;
 
-/** Legal heartbeats and answers of every shape, from a seed. */
+/** Generates valid heartbeats and responses of every shape from a seed. */
 public final class RandomMessages {
     private final Random random;
 
@@ -199,7 +199,7 @@ public final class RandomMessages {
         int[] codePoints = random.ints(random.nextInt(maxLength / 2), 1, 0x2_0000)
                 .filter(point -> point < Character.MIN_SURROGATE || point > Character.MAX_SURROGATE)
                 .toArray();
-        // What a reader changes isn't read back.
+        // The decoder sanitizes text, so only sanitized text survives a round trip.
         return TextSanitizer.sanitize(new String(codePoints, 0, codePoints.length));
     }
 

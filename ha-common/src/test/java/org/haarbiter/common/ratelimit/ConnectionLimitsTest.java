@@ -18,17 +18,17 @@ class ConnectionLimitsTest {
         assertThat(limiter.tryAcquire("a", SECOND)).isFalse();
         assertThat(limiter.tryAcquire("b", SECOND)).as("another address").isTrue();
         assertThat(limiter.tryAcquire("a", SECOND + SECOND / 20))
-                .as("half of one")
+                .as("half a token")
                 .isFalse();
         assertThat(limiter.tryAcquire("a", SECOND + SECOND / 10)).isTrue();
         assertThat(limiter.tryAcquire("a", SECOND + SECOND / 10)).isFalse();
         assertThat(limiter.tryAcquire("a", 100 * SECOND)).isTrue();
         assertThat(limiter.tryAcquire("a", 50 * SECOND))
-                .as("a clock read a little earlier")
+                .as("a slightly stale timestamp")
                 .isTrue();
         assertThat(limiter.tryAcquire("a", 100 * SECOND)).isTrue();
         assertThat(limiter.tryAcquire("a", 100 * SECOND))
-                .as("never more than at once")
+                .as("never more than the burst size")
                 .isFalse();
     }
 
@@ -37,9 +37,9 @@ class ConnectionLimitsTest {
         ConnectionLimits limits = new ConnectionLimits("test", 3, 2);
         assertThat(limits.tryAcquire("a", 0)).isTrue();
         assertThat(limits.tryAcquire("a", 0)).isTrue();
-        assertThat(limits.tryAcquire("a", 0)).as("a third of a").isFalse();
+        assertThat(limits.tryAcquire("a", 0)).as("a third connection from a").isFalse();
         assertThat(limits.tryAcquire("b", 0)).isTrue();
-        assertThat(limits.tryAcquire("c", 0)).as("a fourth in all").isFalse();
+        assertThat(limits.tryAcquire("c", 0)).as("a fourth connection in total").isFalse();
         assertThat(limits.connections()).isEqualTo(3);
         limits.release("a");
         assertThat(limits.tryAcquire("c", 0)).isTrue();

@@ -11,13 +11,13 @@ import java.util.function.BinaryOperator;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** What a script writes: its inputs as they stand in the file, and under each what the core said to it, indented. */
+/** A scenario file: input lines, each followed by the core's indented output. */
 public final class ScenarioFile {
     private static final Path DIRECTORY = Path.of("src", "test", "resources", "scenarios");
 
     private final StringBuilder out = new StringBuilder();
 
-    /** The files of the module under test, by name. */
+    /** The scenario files of the module under test, sorted by name. */
     public static List<Path> files() throws IOException {
         List<Path> files;
         try (Stream<Path> found = Files.list(DIRECTORY)) {
@@ -29,7 +29,7 @@ public final class ScenarioFile {
         return files;
     }
 
-    /** All transcripts of the module under test, one after the other. */
+    /** The concatenated scenario files of the module under test. */
     public static String readAll() throws IOException {
         StringBuilder text = new StringBuilder();
         for (Path file : files()) {
@@ -39,9 +39,10 @@ public final class ScenarioFile {
     }
 
     /**
-     * Fails where the file doesn't say what the core says now; with -Dscenarios.rewrite=true writes the file anew instead.
+     * Fails if the file differs from the core's current output. {@code -Dscenarios.rewrite=true} regenerates the file
+     * instead.
      *
-     * @param runner takes the file's name and text, returns the text with its outputs derived anew
+     * @param runner takes the file's name and text, and returns the text with its outputs regenerated
      */
     public static void check(Path file, BinaryOperator<String> runner) throws IOException {
         String recorded = Files.readString(file);
@@ -56,10 +57,10 @@ public final class ScenarioFile {
     }
 
     /**
-     * Gives each input to the script, which answers by {@link #print}.
+     * Passes each input line to the script, which writes its output with {@link #print}.
      *
-     * @return the text with its outputs derived anew
-     * @throws IllegalArgumentException naming file and line, for a line that isn't understood
+     * @return the text with its outputs regenerated
+     * @throws IllegalArgumentException if a line is invalid; the message names the file and the line
      */
     public String run(String file, String text, Consumer<ScenarioLine> script) {
         if (!text.startsWith("# ")) {
@@ -79,12 +80,12 @@ public final class ScenarioFile {
         return out.toString();
     }
 
-    /** What the core says so many ms after the scenario's beginning. */
+    /** Records output of the core at the given time since the start of the scenario. */
     public void print(long millis, String text) {
         out.append("  ").append(millis).append(" ms  ").append(text).append('\n');
     }
 
-    /** How a transcript calls a step or an entry of the log: CandidateSelected is candidate-selected. */
+    /** The name of a step or log entry in scenario files, for example candidate-selected for CandidateSelected. */
     public static String kind(Class<?> type) {
         return type.getSimpleName().replaceAll("(?<=[a-z])([A-Z])", "-$1").toLowerCase(Locale.ROOT);
     }

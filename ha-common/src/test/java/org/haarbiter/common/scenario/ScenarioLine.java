@@ -3,7 +3,7 @@ package org.haarbiter.common.scenario;
 import java.util.List;
 import java.util.Locale;
 
-/** One input line of a transcript, split into words; every complaint names the file and the line. */
+/** One tokenized input line of a scenario file. Every error names the file and the line. */
 public record ScenarioLine(String file, int number, List<String> tokens) {
 
     static ScenarioLine of(String file, int number, String text) {
@@ -14,7 +14,7 @@ public record ScenarioLine(String file, int number, List<String> tokens) {
         return tokens.get(0);
     }
 
-    /** The words after the verb. */
+    /** The tokens after the command. */
     public List<String> arguments() {
         return tokens.subList(1, tokens.size());
     }
@@ -57,7 +57,7 @@ public record ScenarioLine(String file, int number, List<String> tokens) {
         };
     }
 
-    /** One of an enum's values, whose names a transcript writes in small letters. */
+    /** Parses an enum constant, which scenario files write in lower case. */
     public <E extends Enum<E>> E oneOf(Class<E> type, String text, String label) {
         List<E> constants = List.of(type.getEnumConstants());
         for (E value : constants) {
@@ -68,7 +68,7 @@ public record ScenarioLine(String file, int number, List<String> tokens) {
         throw error(label + " is '" + text + "' (must be one of " + constants + ", in lower case)");
     }
 
-    /** A word of this line that must be SETTING=VALUE: its setting, then its value. */
+    /** Splits a SETTING=VALUE token into the setting and the value. */
     public String[] pair(String token) {
         String[] parts = token.split("=", 2);
         if (parts.length != 2) {

@@ -1,4 +1,4 @@
-/** Text scenarios: what the transcripts of the agent's core and of the master's core have in common. */
+/** The scenario file format shared by the tests of the agent core and the master core. */
 @NullMarked
 package org.haarbiter.common.scenario;
 

@@ -13,8 +13,8 @@ import org.haarbiter.common.model.NameSyntax;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds every key that a reader of settings asks for, by letting it read. Where a key takes one of some words, it reads once with each:
- * other keys, ranges and defaults may depend on it. So it does without each key that may be left out.
+ * Finds every key that a settings reader uses by running it. Keys, ranges and defaults can depend on other keys, so the
+ * reader runs once for each value of an enumerated key and once without each optional key.
  */
 public final class SettingsKeyScanner {
     private static final String ONE_OF = "one of ";
@@ -22,36 +22,39 @@ public final class SettingsKeyScanner {
     private static final KeySpec SECTION = new KeySpec("a section", "none");
 
     /**
-     * What one reading asked of a key.
+     * How one run read a key.
      *
-     * @param expected what its value must be, as mistakes say it
-     * @param fallback what counts where it isn't given; null where it must be
+     * @param expected the valid values, as worded in error messages
+     * @param fallback the default; null if the key is required
      */
     private record KeySpec(String expected, @Nullable String fallback) {
-        /** Some ask for any text only to quote it in a message: whatever else is asked of the same key says more. */
+        /**
+         * Some readers fetch a key as plain text only to quote it in a message. Any other read of that key is more
+         * specific.
+         */
         boolean isGeneric() {
             return expected.equals("a string") || equals(SECTION);
         }
     }
 
     /**
-     * A key, and what depends on words elsewhere in the file.
+     * A key and its dependencies on other keys' values.
      *
-     * @param spec as it is with the default words
-     * @param onlyWith the words with which alone the key exists; empty where that depends on none
-     * @param variants what is different, by word
+     * @param spec the specification when all other keys have their defaults
+     * @param onlyWith the choices that enable the key; empty if it always exists
+     * @param variants the specifications that differ, by choice
      */
     public record Key(KeySpec spec, Set<String> onlyWith, Map<String, KeySpec> variants) {
         private Key(KeySpec spec) {
             this(spec, new LinkedHashSet<>(), new LinkedHashMap<>());
         }
 
-        /** What its value must be. */
+        /** The valid values. */
         public String expected() {
             return withVariants(KeySpec::expected);
         }
 
-        /** What counts where it isn't given. */
+        /** The default value. */
         public String fallback() {
             return withVariants(each -> each.fallback() == null ? "required" : each.fallback());
         }
@@ -68,7 +71,7 @@ public final class SettingsKeyScanner {
         }
     }
 
-    /** One reading. */
+    /** One run of the reader. */
     private static final class ReadPass implements KeyRecorder {
         private final Map<String, String> choices;
         private final @Nullable String absentKey;
@@ -114,7 +117,7 @@ public final class SettingsKeyScanner {
             return text != null && (text.isEmpty() || text.equals("[]")) ? "none" : text;
         }
 
-        /** Those whose keys are chosen elsewhere in the file, where nothing is. */
+        /** Adds sections whose keys are named elsewhere in the file and therefore do not appear in an empty one. */
         void addSectionsWithoutKeys() {
             for (String section : sections) {
                 if (specs.keySet().stream().noneMatch(key -> key.startsWith(section + "."))) {
@@ -130,15 +133,15 @@ public final class SettingsKeyScanner {
         this.reader = reader;
     }
 
-    /** Every key by its path, in which {@code NAME} stands for names that people choose. */
+    /** Returns every key by path. {@code NAME} stands for a user-defined name. */
     public static TreeMap<String, Key> of(Function<SettingsSection, ?> reader) {
         return new TreeMap<>(new SettingsKeyScanner(reader).keys(Map.of(), Set.of()));
     }
 
     /**
-     * All that is asked where the file has these words.
+     * The keys that are read with the given choices.
      *
-     * @param known keys that were asked for without them, too
+     * @param known the keys that are read without these choices
      */
     private Map<String, Key> keys(Map<String, String> choices, Set<String> known) {
         ReadPass first = read(choices, null);
@@ -158,8 +161,7 @@ public final class SettingsKeyScanner {
         allKeys.addAll(first.specs.keySet());
         first.specs.forEach((key, spec) -> {
             boolean newKey = !known.contains(key);
-            // What only one word brings may depend on another that was known. More than two together would take for
-            // ever.
+            // A key enabled by one choice may depend on a second. Combinations of more than two would take too long.
             if (spec.expected().startsWith(ONE_OF) && (newKey || (choices.size() == 1 && !choices.containsKey(key)))) {
                 Map<String, Map<String, Key>> byChoice = new LinkedHashMap<>();
                 for (String choice : spec.expected().substring(ONE_OF.length()).split(", ", -1)) {
@@ -201,7 +203,7 @@ public final class SettingsKeyScanner {
         try {
             SettingsReader.of(pass).read(reader);
         } catch (SettingsException e) {
-            // Most of what must be given is missing. It was asked for, which is all that counts.
+            // Most required keys are missing, which is expected: only the reads matter.
             assert !e.errors().isEmpty() : e;
         }
         pass.addSectionsWithoutKeys();

@@ -11,7 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
-/** The other end of NOTIFY_SOCKET: a service manager's datagram socket, which Java 17 can't bind. One thread. */
+/** The service manager's end of NOTIFY_SOCKET, a Unix datagram socket that Java 17 cannot bind. Not thread-safe. */
 public final class NotifyListener implements AutoCloseable {
     private static final int AF_UNIX = 1;
     private static final int SOCK_DGRAM_CLOEXEC = 0x80002;
@@ -40,9 +40,9 @@ public final class NotifyListener implements AutoCloseable {
     private final int fd;
 
     /**
-     * Binds it.
+     * Binds the socket.
      *
-     * @param name as NOTIFY_SOCKET has it: a path, or {@code @} and a name
+     * @param name the value of NOTIFY_SOCKET: a path, or {@code @} and an abstract name
      */
     public NotifyListener(String name) throws IOException {
         this.name = name;
@@ -52,7 +52,7 @@ public final class NotifyListener implements AutoCloseable {
         }
     }
 
-    /** The lines of the next message; empty where none comes in time. */
+    /** The lines of the next message; empty on timeout. */
     public List<String> next(Duration timeout) {
         try (Memory poll = new Memory(8);
                 Memory message = new Memory(MAX_MESSAGE_BYTES)) {

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a service manager's socket receives. */
+/** Tests the messages sent to the service manager's socket. */
 class SystemdNotifierTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final Duration NO_WAIT = Duration.ZERO;
@@ -56,7 +56,8 @@ class SystemdNotifierTest {
             assertThat(listener.next(NO_WAIT)).isEmpty();
             notifier.keepAlive(1_100 * MILLI);
             assertThat(listener.next(TIMEOUT)).containsExactly("WATCHDOG=1");
-            // Overdue: only work helps, and whoever waited for this time would not wait at all.
+            // Once overdue, only progress triggers a notification. Returning a past deadline would make the caller
+            // spin.
             assertThat(notifier.dueNanos(1_300 * MILLI)).isEqualTo(Long.MAX_VALUE);
         }
     }

@@ -22,7 +22,7 @@ public final class TestCa {
     private final X509Bundle ca;
     private final Path caFile;
 
-    /** Makes a new one; its files are named after it. */
+    /** Creates a CA whose files start with the given name. */
     public TestCa(Path directory, String name) throws Exception {
         this.directory = directory;
         this.name = name;
@@ -39,7 +39,7 @@ public final class TestCa {
                 .notAfter(now.plus(Duration.ofDays(365)));
     }
 
-    /** As {@code openssl x509 -serial} writes it, for a file of refused certificates. */
+    /** The serial in the format of {@code openssl x509 -serial}, for a revocation file. */
     public static String serial(TlsSettings issued) throws Exception {
         try (InputStream in = Files.newInputStream(issued.certificate())) {
             return ((X509Certificate) CertificateFactory.getInstance("X.509").generateCertificate(in))
@@ -49,16 +49,16 @@ public final class TestCa {
     }
 
     /**
-     * Issues a certificate for two days.
+     * Issues a certificate that is valid for two days.
      *
      * @param algorithm {@code EC}, {@code RSA} or {@code Ed25519}
-     * @param names with their kinds, such as {@code ip:127.0.0.1,uri:ha-arbiter://eu/master/m1}
+     * @param names the subject alternative names, such as {@code ip:127.0.0.1,uri:ha-arbiter://eu/master/m1}
      */
     public TlsSettings issue(String alias, String algorithm, String names) throws Exception {
         return issue(alias, algorithm, names, DEFAULT_VALIDITY);
     }
 
-    /** The same for another time. */
+    /** Issues a certificate with the given validity period. */
     public TlsSettings issue(String alias, String algorithm, String names, Duration validity) throws Exception {
         CertificateBuilder builder = newBuilder("CN=" + alias)
                 .notAfter(Instant.now().plus(validity))

@@ -76,7 +76,7 @@ class TlsContextTest {
     void peersOfSameCaExchangeMessages() throws Exception {
         try (LinkServer server = server(TlsContext.load(masterFiles));
                 LinkClient client = client(server, TlsContext.load(agentFiles))) {
-            await("it connects", client::connected);
+            await("the client connects", client::connected);
             client.send(heartbeat(1, "secret"));
             await("it is received", () -> master.newestHeartbeat() == 1 && client.connected());
             Objects.requireNonNull(master.agent).send(RecordingLinkListener.response(1, ""));
@@ -86,7 +86,7 @@ class TlsContextTest {
 
     @Test
     void masterRejectsAgentOfOtherCa() throws Exception {
-        // It trusts our authority, so only the master has a reason to refuse.
+        // The intruder trusts our CA, so only the master rejects the handshake.
         TlsSettings intruder =
                 new TlsSettings(untrustedFiles.certificate(), untrustedFiles.key(), masterFiles.ca(), true);
         assertRejected(TlsContext.load(masterFiles), TlsContext.load(intruder), "certificate");
@@ -112,7 +112,7 @@ class TlsContextTest {
         TlsSettings noHostCheck = new TlsSettings(agentFiles.certificate(), agentFiles.key(), agentFiles.ca(), false);
         try (LinkServer server = server(TlsContext.load(otherHostFiles));
                 LinkClient client = client(server, TlsContext.load(noHostCheck))) {
-            await("it connects", client::connected);
+            await("the client connects", client::connected);
         }
     }
 
@@ -124,9 +124,9 @@ class TlsContextTest {
                 TlsContext.load(ca.issue("other", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/other"));
         try (LinkServer server = server(masters);
                 LinkClient client = client(server, other)) {
-            // This heartbeat says that it is of member m of group g.
+            // This heartbeat claims to come from member m of group g.
             client.send(heartbeat(1, ""));
-            await("it is closed", () -> master.events.contains("disconnected"));
+            await("the connection is closed", () -> master.events.contains("disconnected"));
             assertThat(master.heartbeats).isEmpty();
         }
     }
@@ -142,7 +142,7 @@ class TlsContextTest {
         verifier = agents.rules().agentOf("g", "m");
         try (LinkServer server = server(agents);
                 LinkClient client = client(server, agents)) {
-            await("it connects", client::connected);
+            await("the client connects", client::connected);
         }
     }
 
@@ -164,12 +164,12 @@ class TlsContextTest {
         try (LinkServer server = server(renewed);
                 CertificateReloader reloader = new CertificateReloader(renewed, 20, Clock.systemUTC());
                 LinkClient existing = client(server, oldAgent)) {
-            await("it connects", existing::connected);
+            await("the client connects", existing::connected);
             assertThat(reloader.problems()).extracting(Problem::code).contains(ProblemCode.TLS_CERTIFICATE_EXPIRING);
 
             Files.writeString(files.certificate(), "half a certi");
             await(
-                    "the broken file is noticed",
+                    "the invalid file is reported",
                     () -> reloader.problems().toString().contains(files.certificate() + ": "));
             assertThat(reloader.problems())
                     .extracting(Problem::code)
@@ -177,22 +177,22 @@ class TlsContextTest {
             assertThat(reloader.problems().toString())
                     .contains(renewed.expiresAt().toString());
             try (LinkClient client = newClient(oldAgent)) {
-                await("it connects with what was read before", client::connected);
+                await("the client connects with the previous certificate", client::connected);
             }
 
             copy(after, files);
             await(
-                    "the new files are taken",
+                    "the new files are loaded",
                     () -> reloader.problems().stream()
                             .noneMatch(problem -> problem.code() == ProblemCode.TLS_FILES_UNUSABLE));
             try (LinkClient client = newClient(newAgent)) {
-                await("it connects by the new authority", client::connected);
+                await("the client connects with the new CA", client::connected);
             }
             try (LinkClient client = newClient(oldAgent)) {
-                await("the old authority's is refused", () -> client.failure() != null);
+                await("a certificate of the old CA is rejected", () -> client.failure() != null);
             }
             await(
-                    "whom the old authority vouched for is out",
+                    "connections authenticated by the old CA are closed",
                     () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
         }
     }
@@ -311,15 +311,15 @@ class TlsContextTest {
         try (LinkServer server = server(master);
                 CertificateReloader reloader = new CertificateReloader(master, 20, Clock.systemUTC());
                 LinkClient attacker = client(server, TlsContext.load(stolen))) {
-            await("it connects", attacker::connected);
+            await("the client connects", attacker::connected);
             Files.writeString(revoked, "not a number\n");
             await("an error is reported", () -> reloader.problems().toString().contains(revoked + ":1: 'not a number'"));
             assertThat(attacker.connected()).isTrue();
             Files.writeString(
                     revoked, "serial=" + TestCa.serial(stolen).toUpperCase(Locale.ROOT) + "  # of g/m, stolen\n");
-            await("it is out", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
+            await("the revoked agent is disconnected", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
             try (LinkClient reconnected = newClient(TlsContext.load(stolen))) {
-                await("and stays out", () -> reconnected.failure() != null);
+                await("the revoked agent cannot reconnect", () -> reconnected.failure() != null);
             }
         }
     }
@@ -361,35 +361,35 @@ class TlsContextTest {
             TlsContext stolen = TlsContext.load(
                     ca.issue("stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m", Duration.ofSeconds(5)));
             try (LinkClient attacker = client(server, stolen)) {
-                await("it connects", attacker::connected);
-                await("it is out", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
+                await("the client connects", attacker::connected);
+                await("the revoked agent is disconnected", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
                 assertThat(Instant.now()).isBetween(expiresAt.minusSeconds(1), expiresAt.plusSeconds(5));
                 assertThat(reloader.problems())
-                        .as("its own ends in two days")
+                        .as("the local certificate expires in two days")
                         .extracting(Problem::code)
                         .contains(ProblemCode.TLS_CERTIFICATE_EXPIRING);
             }
         }
     }
 
-    /** Neither with a new connection nor with several: a thief has one agent's key. */
+    /** An attacker with one agent's key must not gain anything by reconnecting or by opening several connections. */
     @Test
     void reconnectingDoesNotResetRateLimit() throws Exception {
         endpoint = FreeEndpoint.at(HOST);
         LinkSettings lowRate =
                 new LinkSettings(60_000, 60_000, 5_000, 60_000, 100, 100, 1, 10, WireLimits.MAX_FRAME_BYTES);
-        // No time passes, so that nobody gets anything back.
+        // The clock is frozen, so no tokens are refilled.
         try (LinkServer server = new LinkServer(endpoint, TlsContext.load(masterFiles), lowRate, 1, () -> 0, master)) {
             server.start();
             TlsContext agentTls = TlsContext.load(agentFiles);
             try (LinkClient first = newClient(agentTls, lowRate)) {
                 AtomicLong sequence = new AtomicLong();
-                await("it has sent too much", () -> {
+                await("the rate limit is exceeded", () -> {
                     first.send(heartbeat(sequence.incrementAndGet(), ""));
                     return rateRejections(server) > 0;
                 });
             }
-            await("it is gone", () -> master.events.contains("disconnected"));
+            await("the client is disconnected", () -> master.events.contains("disconnected"));
             long before = rateRejections(server);
             AgentConnection oldConnection = Objects.requireNonNull(master.agent);
             for (int i = 0; i < 16; i++) {
@@ -397,12 +397,12 @@ class TlsContextTest {
             }
             try (LinkClient second = newClient(agentTls, lowRate)) {
                 second.send(heartbeat(Long.MAX_VALUE, ""));
-                await("it is refused", () -> rateRejections(server) > before);
+                await("the message is rejected", () -> rateRejections(server) > before);
                 assertThat(master.newestHeartbeat()).isLessThan(Long.MAX_VALUE);
                 AgentConnection newConnection = Objects.requireNonNull(master.agent);
                 assertThat(newConnection.id()).isNotEqualTo(oldConnection.id());
                 assertThat(newConnection.tryAddPending())
-                        .as("16 of its messages wait")
+                        .as("16 messages of the connection are queued")
                         .isFalse();
                 oldConnection.onProcessed();
                 assertThat(newConnection.tryAddPending()).isTrue();

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.haarbiter.common.model.HostPort;
 
-/** Stands between two ends and, once cut, swallows everything while both connections stay open: a host that vanished. */
+/** A TCP proxy that, once cut, drops all data but keeps both connections open, like a host that has vanished. */
 final class BlackholeProxy implements AutoCloseable {
     private final ServerSocket serverSocket;
     private final HostPort target;
@@ -71,7 +71,7 @@ final class BlackholeProxy implements AutoCloseable {
                     try {
                         task.run();
                     } catch (IOException e) {
-                        // The test has closed the sockets: that is how these threads end.
+                        // The test has closed the sockets, which is how these threads stop.
                         Thread.currentThread().interrupt();
                     }
                 },

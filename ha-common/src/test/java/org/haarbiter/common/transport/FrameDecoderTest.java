@@ -30,7 +30,7 @@ class FrameDecoderTest {
         return channel;
     }
 
-    /** link.proto says why. */
+    /** See link.proto for the reason. */
     @Test
     void noMessageUsesMapFields() {
         assertThat(LinkFrame.getDescriptor().getFile().getMessageTypes())

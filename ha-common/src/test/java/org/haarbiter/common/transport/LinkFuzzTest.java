@@ -16,7 +16,7 @@ import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.protocol.WireLimits;
 import org.junit.jupiter.api.Test;
 
-/** The masters' port for agents, and the agents' port for one another. */
+/** Fuzzes the masters' agent port and the agents' peer port. */
 class LinkFuzzTest {
     @Test
     void arbitraryInputIsDecodedOrRejected() {
@@ -43,7 +43,7 @@ class LinkFuzzTest {
         Fuzz.run("link messages", messages, 4 << 20, input -> read(framed(input)));
     }
 
-    /** With its length before it. */
+    /** Adds the length prefix. */
     private static byte[] framed(byte[] message) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         int remaining = message.length;
@@ -71,7 +71,7 @@ class LinkFuzzTest {
                     case PEER_LEASE_REQUEST -> MessageDecoder.request(frame.getPeerLeaseRequest());
                     case PEER_LEASE_RESPONSE -> MessageDecoder.response(frame.getPeerLeaseResponse());
                     default -> {
-                        // Nothing is in it.
+                        // There is nothing to release.
                     }
                 }
             }

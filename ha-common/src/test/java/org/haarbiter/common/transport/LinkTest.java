@@ -114,18 +114,18 @@ class LinkTest {
             client.send(heartbeat(1, ""));
             client.send(heartbeat(2, ""));
             try (LinkServer server = server(SHORT_TIMEOUTS)) {
-                await("it connects", () -> client.connected() && master.newestHeartbeat() == 2);
+                await("the client connects", () -> client.connected() && master.newestHeartbeat() == 2);
                 assertThat(server.connections()).isEqualTo(1);
             }
             assertThat(master.heartbeats).hasSize(1);
-            await("the end is noticed", () -> !client.connected() && client.failure() != null);
+            await("the disconnect is detected", () -> !client.connected() && client.failure() != null);
             try (LinkServer restarted = server(SHORT_TIMEOUTS)) {
-                await("it connects again", client::connected);
+                await("the client reconnects", client::connected);
                 client.send(heartbeat(3, ""));
                 await("it is received", () -> master.newestHeartbeat() == 3);
                 assertThat(restarted.connections()).isEqualTo(1);
             }
-            await("the second end is noticed", () -> agent.events.size() == 4);
+            await("the second disconnect is detected", () -> agent.events.size() == 4);
             assertThat(agent.events.stream().map(event -> event.replaceAll(":.*", "")))
                     .containsExactly("connected", "disconnected", "connected", "disconnected");
         }
@@ -141,7 +141,7 @@ class LinkTest {
                 }
             }
             try (LinkServer server = server(SHORT_TIMEOUTS)) {
-                // A client that hasn't noticed the end of the server before still says that it is connected.
+                // A client reports that it is connected until it detects that the previous server has stopped.
                 await("both connect", () -> first.connected() && second.connected() && server.connections() == 2);
                 assertThat(server.connections()).isEqualTo(2);
             }
@@ -154,11 +154,11 @@ class LinkTest {
             client.send(heartbeat(1, ""));
             long sentNanos = System.nanoTime();
             await(
-                    "it is older than dead-millis",
+                    "the heartbeat is older than the connection timeout",
                     () -> System.nanoTime() - sentNanos
                             > TimeUnit.MILLISECONDS.toNanos(SHORT_TIMEOUTS.deadMillis() + 1L));
             try (LinkServer server = server(SHORT_TIMEOUTS)) {
-                await("it connects", client::connected);
+                await("the client connects", client::connected);
                 client.send(heartbeat(2, ""));
                 await("the new one is received", () -> master.newestHeartbeat() == 2);
                 assertThat(master.heartbeats).hasSize(1);
@@ -170,13 +170,13 @@ class LinkTest {
     @Test
     void slowAgentGetsNewestResponseWithBoundedBuffering() throws Exception {
         int responses = 20_000;
-        // Each differs from the last, so that none is sent as a brief answer.
+        // Each differs from the previous one, so that none is sent as a delta.
         String reason = "x".repeat(990);
         try (LinkServer server = server(SHORT_TIMEOUTS);
                 Socket slow = new Socket()) {
             slow.setReceiveBufferSize(16 << 10);
             slow.connect(new InetSocketAddress(endpoint.host(), endpoint.port()));
-            await("it is connected", () -> master.agent != null);
+            await("the client is connected", () -> master.agent != null);
             slow.setSoTimeout(15_000);
             connection().send(response(1, reason));
             int frames = readUntil(slow.getInputStream(), MessageEncoder.frame(response(1, reason)));
@@ -237,11 +237,11 @@ class LinkTest {
                 BlackholeProxy proxy = new BlackholeProxy(target)) {
             endpoint = proxy.endpoint();
             try (LinkClient client = client(SHORT_TIMEOUTS)) {
-                await("it connects", client::connected);
+                await("the client connects", client::connected);
                 assertThat(server.connections()).isEqualTo(1);
                 long blackholedNanos = System.nanoTime();
                 proxy.blackhole();
-                await("it is noticed", () -> !client.connected());
+                await("the dead connection is detected", () -> !client.connected());
                 long detectionMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - blackholedNanos);
                 assertThat(detectionMillis)
                         .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.deadMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
@@ -273,7 +273,7 @@ class LinkTest {
         };
         try (LinkServer server = server(SHORT_TIMEOUTS);
                 LinkClient good = client()) {
-            await("the good agent is connected", good::connected);
+            await("the valid agent is connected", good::connected);
             try (Socket bad = new Socket(endpoint.host(), endpoint.port())) {
                 bad.setSoTimeout(15_000);
                 bad.getOutputStream().write(bytes);
@@ -361,7 +361,7 @@ class LinkTest {
                 Socket idle = new Socket(endpoint.host(), endpoint.port())) {
             idle.setSoTimeout(15_000);
             assertThat(connectionState(idle)).isEqualTo("closed");
-            await("it is gone", () -> server.connections() == 0);
+            await("the client is disconnected", () -> server.connections() == 0);
             await("it is reported", () -> master.events.equals(List.of("connected", "disconnected")));
         }
     }
@@ -380,7 +380,7 @@ class LinkTest {
             first.shutdownOutput();
             await("the first has left", () -> server.connections() == 0);
             try (LinkClient later = client()) {
-                await("another may come", later::connected);
+                await("another client can connect", later::connected);
             }
         }
     }
@@ -402,7 +402,7 @@ class LinkTest {
         LinkClient client;
         try (LinkServer server = server(SHORT_TIMEOUTS)) {
             client = client();
-            await("it connects", client::connected);
+            await("the client connects", client::connected);
             assertThat(server.connections()).isEqualTo(1);
         }
         connection().send(response(1, ""));
@@ -426,7 +426,7 @@ class LinkTest {
                 new LinkSettings(1_000, 60_000, 60_000, 60_000, 100, 100, 10_000, 10_000, WireLimits.MAX_FRAME_BYTES);
         try (LinkServer server = server(highRate);
                 LinkClient client = client(highRate)) {
-            await("it connects", client::connected);
+            await("the client connects", client::connected);
             assertThat(server.connections()).isEqualTo(1);
             int rounds = 3000;
             long[] heartbeatNanos = new long[rounds];
@@ -474,14 +474,14 @@ class LinkTest {
         return out.toByteArray();
     }
 
-    /** Reads until the other end closes; a timeout says that it didn't. */
+    /** Reads until the peer closes the connection. A timeout means that it is still open. */
     private static String connectionState(Socket socket) throws IOException {
         try {
             return socket.getInputStream().read() < 0 ? "closed" : "answered";
         } catch (java.net.SocketTimeoutException e) {
             return "still open";
         } catch (IOException e) {
-            // What the server hadn't read when it closed makes the kernel say so with a reset.
+            // The kernel sends a reset if the server closes the socket with unread data.
             return "closed";
         }
     }
@@ -513,7 +513,7 @@ class LinkTest {
         assertThat(MessageEncoder.delta(response(2, "stop"), response(1, "go on")))
                 .isNull();
         assertThat(new MessageDecoder().heartbeat(delta.getDeltaHeartbeat()))
-                .as("without its basis")
+                .as("a delta without its base message")
                 .isNull();
 
         List<Heartbeat> heartbeats = List.of(

@@ -25,13 +25,13 @@ import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.protocol.WireLimits;
 import org.jspecify.annotations.Nullable;
 
-/** Listens at both ends and keeps what was said, in order; and what the link's tests say and wait for. */
+/** Records the events of both ends of a link in order, and provides fixtures for the transport tests. */
 public final class RecordingLinkListener implements LinkServerListener, LinkClientListener {
     public static final String HOST = "127.0.71.1";
-    /** Quick, so that tests of silence don't take long. */
+    /** Short, so that timeout tests finish quickly. */
     public static final LinkSettings SHORT_TIMEOUTS =
             new LinkSettings(50, 300, 1000, 60_000, 100, 100, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES);
-    /** Nobody is given up while a test lasts, however slow the machine is. */
+    /** Long enough that no connection times out during a test, however slow the machine is. */
     static final LinkSettings LONG_TIMEOUTS =
             new LinkSettings(1_000, 60_000, 60_000, 60_000, 100, 100, 1_000, 1_000, WireLimits.MAX_FRAME_BYTES);
 

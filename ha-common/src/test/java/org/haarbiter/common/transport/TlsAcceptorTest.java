@@ -30,7 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Somebody without a certificate at the port for agents, while agents are connected and connect again. */
+/** Tests that unauthenticated clients on the agent port do not keep agents from communicating or reconnecting. */
 class TlsAcceptorTest {
     private static final int READ_TIMEOUT_MILLIS = 10_000;
 
@@ -87,7 +87,7 @@ class TlsAcceptorTest {
     void slowHandshakeDoesNotBlockHeartbeats() throws Exception {
         try (LinkServer server = server(Ticker.SYSTEM);
                 LinkClient early = client()) {
-            await("an agent is there", early::connected);
+            await("an agent is connected", early::connected);
             early.send(heartbeat(1, ""));
             await("the first is received", () -> master.newestHeartbeat() == 1);
             CountDownLatch release = new CountDownLatch(1);
@@ -99,12 +99,12 @@ class TlsAcceptorTest {
                 }
             });
             try (LinkClient late = client()) {
-                await("another agent knocks", () -> server.connections() == 2);
+                await("a second agent starts its handshake", () -> server.connections() == 2);
                 early.send(heartbeat(2, ""));
                 await("the next is received", () -> master.newestHeartbeat() == 2);
                 assertThat(late.connected()).isFalse();
                 release.countDown();
-                await("the other agent is let in", late::connected);
+                await("the second agent is connected", late::connected);
             } finally {
                 release.countDown();
             }
@@ -113,21 +113,21 @@ class TlsAcceptorTest {
 
     @Test
     void handshakeFloodIsRateLimitedPerAddress() throws Exception {
-        // The clock stands still: nobody gets anything back.
+        // The clock is frozen, so no tokens are refilled.
         try (LinkServer server = server(() -> 1)) {
             for (int i = 0; i < TlsAcceptor.UNKNOWN_BURST + 20; i++) {
                 try (Socket socket = connectUnauthenticated("127.0.71.66")) {
                     socket.getOutputStream().write("no handshake".getBytes(StandardCharsets.US_ASCII));
                     socket.getInputStream().readAllBytes();
                 } catch (SocketException reset) {
-                    // Turned away before anything was read.
+                    // Rejected before anything was read.
                     assertThat(i).isGreaterThanOrEqualTo(0);
                 }
-                await("it is gone", () -> server.connections() == 0);
+                await("the client is disconnected", () -> server.connections() == 0);
             }
             assertThat(server.limits().rejections()).containsEntry("rate", 20L);
             try (LinkClient client = client()) {
-                await("an agent elsewhere is let in", client::connected);
+                await("an agent at another address connects", client::connected);
             }
         }
     }
@@ -147,7 +147,7 @@ class TlsAcceptorTest {
             server.addKnownAddress(InetAddress.getLoopbackAddress());
             saturateWithUnauthenticatedClients(server);
             try (LinkClient client = client()) {
-                await("it is let in", client::connected);
+                await("the agent connects", client::connected);
             }
         }
     }
@@ -156,12 +156,12 @@ class TlsAcceptorTest {
     void idleUnauthenticatedClientsDoNotBlockReconnectingAgent() throws Exception {
         try (LinkServer server = server(Ticker.SYSTEM)) {
             try (LinkClient client = client()) {
-                await("it is known", client::connected);
+                await("the agent has authenticated once", client::connected);
             }
-            await("it is gone", () -> server.connections() == 0);
+            await("the client is disconnected", () -> server.connections() == 0);
             saturateWithUnauthenticatedClients(server);
             try (LinkClient client = client()) {
-                await("it is let in again", client::connected);
+                await("the agent reconnects", client::connected);
             }
         }
     }

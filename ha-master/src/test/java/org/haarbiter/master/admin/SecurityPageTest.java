@@ -7,7 +7,7 @@ import java.util.stream.Collectors;
 import org.haarbiter.common.docs.GeneratedPage;
 import org.junit.jupiter.api.Test;
 
-/** The page about security says which role each action needs. */
+/** The security documentation lists the role that each command requires. */
 class SecurityPageTest {
     private static final GeneratedPage PAGE = new GeneratedPage("how-to/security.md");
     private static final String BEGIN = "<!-- from the program: roles of actions -->\n";

@@ -13,7 +13,7 @@ import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.junit.jupiter.api.Test;
 
-/** Masters keep the newest entries in a small heap, and a viewer may ask for all of them at once. */
+/** Masters have a small heap, and a viewer can request all recent entries at once. */
 class SwitchHistoryTest {
     private static final MasterInfo MASTER_INFO = new MasterInfo(
             "c",

@@ -14,7 +14,7 @@ import org.haarbiter.master.core.state.AuditEvent;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Each event stands in the switch log once, whoever moves the file away in between. */
+/** Each event appears in the audit log exactly once, even if the file is rotated. */
 class AuditFileTest {
     private final StateCodec codec = new StateCodec();
 

@@ -25,7 +25,7 @@ class AuditHistoryTest {
     @TempDir
     Path directory;
 
-    /** Entry N was made at N seconds. */
+    /** Event N has the timestamp N seconds. */
     private static AuditEvent event(long index) {
         return new AuditEvent(index, index * 1_000, "orders", 1, "paused", "alice", "", new TreeMap<>());
     }
@@ -74,7 +74,7 @@ class AuditHistoryTest {
 
         AuditHistory.Range newest = history.readSince(0, state, Function.identity(), 3);
         assertThat(newest.events()).extracting(AuditEvent::index).containsExactlyElementsOf(indexes(28, 2_030));
-        assertThat(newest.fromMillis()).as("what was dropped isn't known").isEqualTo(28_000);
+        assertThat(newest.fromMillis()).as("dropped events are reported as truncated").isEqualTo(28_000);
     }
 
     @Test

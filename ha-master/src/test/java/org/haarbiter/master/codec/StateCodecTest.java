@@ -44,7 +44,7 @@ import org.haarbiter.master.core.state.Trigger;
 import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
-    /** The place of {@link DnsEntries.EndpointGroupSet} in the history. */
+    /** The index of {@link DnsEntries.EndpointGroupSet} in the entry list. */
     private static final int ENDPOINTS_SET_INDEX = 22;
 
     private final StateCodec codec = new StateCodec();
@@ -75,7 +75,7 @@ class StateCodecTest {
                         "two", new CheckedEndpoint("2001:db8::2", "s1", 2, 1, 0, unchecked))));
     }
 
-    /** One of each kind, in an order in which each has an effect. */
+    /** One entry of each kind, ordered so that each changes the state. */
     private static List<LogEntry> allEntries() {
         TreeMap<String, Member> members = new TreeMap<>(Map.of("a", member("a", 1), "b", member("b", 2)));
         TreeMap<String, String> details = new TreeMap<>(Map.of("reported_a", "dead", "x_micros", "12"));

@@ -33,7 +33,7 @@ class ArbiterTest {
         arbiter.onLeaderStarted(1, 0);
         assertThat(arbiter.decide("", 1, 1)).isNull();
         assertThat(arbiter.groups()).isEmpty();
-        // One that is looked at, as after a command that was refused, isn't one either while no agent reports it.
+        // Evaluating a group, for example after a rejected command, does not create it unless an agent reports it.
         assertThat(arbiter.decide("members", 1, 1)).isNull();
         assertThat(arbiter.groups()).isEmpty();
     }

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A leader, m1 of three masters, and what they say of the endpoints a, b and c of the group web. */
+/** Tests how m1, the leader of three masters, combines their votes on the endpoints a, b and c of the group web. */
 class EndpointVotingTest {
     private static final int HEARTBEAT_TIMEOUT_MILLIS = 200;
 
@@ -82,7 +82,7 @@ class EndpointVotingTest {
         ClusterState after = entry.applyTo(before, ++index);
         assertThat(Invariants.findViolation(before, after, entry)).isNull();
         assertThat(entry.group())
-                .as("never between a database and its decision")
+                .as("endpoint decisions never delay database decisions")
                 .isEmpty();
         arbiter.onApplied(after, nowNanos());
         arbiter.onProposalEnded(entry.group());
@@ -92,7 +92,7 @@ class EndpointVotingTest {
         return Objects.requireNonNull(arbiter.state().endpoints().get("web"));
     }
 
-    /** A master finds those healthy, and all others unhealthy. */
+    /** A master reports the given endpoints as healthy and all others as unhealthy. */
     private void report(String master, String... healthy) {
         report(master, webGroup().setIndex(), List.of(healthy), List.of("a", "b", "c"));
     }
@@ -131,7 +131,7 @@ class EndpointVotingTest {
         long removalIndex = index;
         assertThat(arbiter.state().removedEndpoints()).containsExactly(Map.entry("web", removalIndex));
         arbiter.onDnsVerified("web", removalIndex, new TreeSet<>(), nowNanos());
-        assertThat(evaluate()).as("it is there yet").isNull();
+        assertThat(evaluate()).as("the record still exists").isNull();
         arbiter.onDnsVerified("web", removalIndex, new TreeSet<>(List.of("web")), nowNanos());
         evaluateAndCommit();
         assertThat(arbiter.state().removedEndpoints()).isEmpty();
@@ -277,7 +277,7 @@ class EndpointVotingTest {
         report("m3");
         evaluateAndCommit();
         assertThat(webGroup().served()).containsExactly("a", "b", "c");
-        assertThat(arbiter.state().dnsIndex()).as("the name holds what it held").isEqualTo(dnsIndex);
+        assertThat(arbiter.state().dnsIndex()).as("the DNS record is unchanged").isEqualTo(dnsIndex);
         AuditEvent event = arbiter.state()
                 .recentEvents()
                 .get(arbiter.state().recentEvents().size() - 1);
@@ -294,7 +294,7 @@ class EndpointVotingTest {
         assertThat(arbiter.expirePause(nowMillis)).isNull();
         nowMillis += 5_000;
         LogEntry resumed = Objects.requireNonNull(arbiter.expirePause(nowMillis));
-        assertThat(arbiter.expirePause(nowMillis)).as("that is being committed").isNull();
+        assertThat(arbiter.expirePause(nowMillis)).as("a commit is in progress").isNull();
         commit(resumed);
         assertThat(arbiter.state().fleetPause()).isNull();
         report("m1", "a", "b");
@@ -302,7 +302,7 @@ class EndpointVotingTest {
         evaluateAndCommit();
     }
 
-    // By hand
+    // Manual overrides
 
     private interface OverrideFactory {
         AdminCommand create(String group, String endpoint, String actor, String reason);
@@ -359,7 +359,7 @@ class EndpointVotingTest {
         assertThat(webGroup().served()).containsExactly("c");
     }
 
-    // Names
+    // DNS names
 
     @Test
     void rejectsConflictingDnsNames() {

@@ -25,7 +25,7 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
 
-/** The way back to an agent is its name here, so that an answer reads "a 3": the third heartbeat of a's agent. */
+/** Agents are addressed by name here, so "a 3" is the response to the third heartbeat of agent a. */
 class HeartbeatResponderTest {
     private static final long SWITCH_GAP = 5;
     private static final long STEADY_GAP = 50;
@@ -94,7 +94,7 @@ class HeartbeatResponderTest {
                 .isNull();
         responder.onRoundEnded(first, true);
         assertThat(takeResponses()).containsExactly("a 1", "b 1");
-        assertThat(takeResponses()).as("handed out once").isEmpty();
+        assertThat(takeResponses()).as("each response is returned once").isEmpty();
         responder.onRoundEnded(startRound(100 + STEADY_GAP), true);
         assertThat(takeResponses()).containsExactly("a 2");
     }
@@ -130,7 +130,7 @@ class HeartbeatResponderTest {
         responder.onRoundEnded(staleRound, true);
         assertThat(takeResponses()).isEmpty();
         responder.onRoundEnded(startRound(200), true);
-        assertThat(takeResponses()).as("who spoke to the leader of before").containsExactly("a 1");
+        assertThat(takeResponses()).as("the agent that reported to the previous leader").containsExactly("a 1");
     }
 
     @Test

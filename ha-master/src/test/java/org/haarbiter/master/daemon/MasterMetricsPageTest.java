@@ -25,12 +25,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The page of metrics says what a master really exports; alerts and dashboard use nothing that isn't on the page. */
+/** The metrics reference matches what a master exports, and alerts and the dashboard use only documented metrics. */
 class MasterMetricsPageTest {
     private static final Path CONF = Path.of("..", "conf");
     private static final Pattern ALERT = Pattern.compile("- alert: (\\w+)");
 
-    /** Knows the collectors themselves. */
+    /** Exposes the registered collectors. */
     private static final class RecordingRegistry extends CollectorRegistry {
         final List<Collector> collectors = new ArrayList<>();
 

@@ -4,7 +4,7 @@ import java.io.IOException;
 import org.haarbiter.common.docs.SettingsPage;
 import org.junit.jupiter.api.Test;
 
-/** The reference of settings says what a master reads. */
+/** The configuration reference matches the settings that a master reads. */
 class MasterSettingsPageTest {
     @Test
     void pageListsAllMasterSettings() throws IOException {

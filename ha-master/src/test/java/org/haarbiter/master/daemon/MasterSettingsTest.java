@@ -86,7 +86,7 @@ class MasterSettingsTest {
         assertThat(settings.decisions().policies().semiSync()).isEqualTo(Policy.LOSSLESS);
     }
 
-    /** Each provider's lines as the sample has them, without its comment marks. */
+    /** Uncomments each provider's section of the sample. */
     @Test
     void dnsProviderSamplesAreValid() throws IOException {
         writeSecret(directory.resolve("powerdns-key"), "geheim\n");
@@ -161,7 +161,7 @@ class MasterSettingsTest {
                 .asString()
                 .contains("sentinel-credentials-file: FILE");
         assertThat(MasterNode.sentinelAccessProblem(read(SENTINEL_MASTERS, "m3", "")))
-                .as("has none")
+                .as("no Sentinel account is configured")
                 .isNull();
         writeSecret(directory.resolve("sentinel.yaml"), "user: clients\npassword: secret\n");
         assertThat(MasterNode.sentinelAccessProblem(read(

@@ -42,7 +42,7 @@ class DnsPublisherTest {
         assertThat(publisher.warnings("orders")).isEmpty();
 
         dns.setBehavior(Behavior.REJECT_UPDATES);
-        await("warned of", () -> !publisher.warnings("orders").isEmpty());
+        await("reported as a warning", () -> !publisher.warnings("orders").isEmpty());
         assertThat(publisher.warnings("orders"))
                 .singleElement()
                 .returns(ProblemCode.DNS_CHECK_FAILED, Problem::code)
@@ -60,7 +60,7 @@ class DnsPublisherTest {
         publisher.publish(desired(1, "10.0.0.1"));
         await("served", () -> isServed(1));
         dns.setBehavior(Behavior.REJECT_UPDATES);
-        await("warned of", () -> !publisher.warnings("orders").isEmpty());
+        await("reported as a warning", () -> !publisher.warnings("orders").isEmpty());
         publisher.removeAll();
         assertThat(publisher.warnings("orders")).isEmpty();
     }
@@ -79,7 +79,7 @@ class DnsPublisherTest {
         assertThat(dns.addresses("rw.orders")).containsExactly("10.0.0.2");
     }
 
-    /** A zone whose updates or read-backs a test can hold, and which counts how many groups came together. */
+    /** A provider whose updates and verifications a test can block, and which records its batch sizes. */
     private static final class BlockingDns implements DnsProvider {
         private final MemoryDns dns = new MemoryDns("db.test.");
         final Semaphore updatePermits = new Semaphore(0);
@@ -117,7 +117,7 @@ class DnsPublisherTest {
             for (int i = 0; i < 4; i++) {
                 int before = i;
                 busyPublisher.publish(desired("first-" + i, 1, "10.0.0.1"));
-                await("under way without company", () -> blocking.batchSizes.size() == before + 1);
+                await("in flight on its own", () -> blocking.batchSizes.size() == before + 1);
             }
             for (int i = 0; i < 100; i++) {
                 busyPublisher.publish(desired("then-" + i, 1, "10.0.0.1"));
@@ -137,7 +137,7 @@ class DnsPublisherTest {
             for (int i = 0; i < 3; i++) {
                 int before = i;
                 stalledPublisher.publish(desired("hanging-" + i, 1, "10.0.0.1"));
-                await("read-back under way", () -> blocking.readsStarted.get() == before + 1);
+                await("being verified", () -> blocking.readsStarted.get() == before + 1);
             }
             stalledPublisher.publish(desired("orders", 1, "10.0.0.1"));
             await("updated", () -> !blocking.dns.addresses("rw.orders").isEmpty());

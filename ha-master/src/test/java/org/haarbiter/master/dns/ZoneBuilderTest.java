@@ -233,7 +233,7 @@ class ZoneBuilderTest {
         assertThat(addresses.ttlSeconds()).isEqualTo(5);
 
         ZoneContents same = commitHealth("n-1", "n-2", "s-1", "s-2");
-        assertThat(same.serial()).as("clients are sent where they were").isEqualTo(2);
+        assertThat(same.serial()).as("the answer is unchanged").isEqualTo(2);
         assertThat(resolve(commitHealth("n-1", "s-1", "s-2"), "shop", "north"))
                 .contains("10.1.0.1")
                 .doesNotContain("10.1.0.2");

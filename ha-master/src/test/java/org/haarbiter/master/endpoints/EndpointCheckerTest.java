@@ -67,7 +67,7 @@ class EndpointCheckerTest {
         assertThat(threads.awaitTermination(AWAIT_SECONDS, TimeUnit.SECONDS)).isTrue();
     }
 
-    // What is checked
+    // Checks
 
     private static EndpointCheck check(Kind kind, int port) {
         return new EndpointCheck(
@@ -132,7 +132,7 @@ class EndpointCheckerTest {
         return group == null ? null : group.results().get("a");
     }
 
-    /** What it finds when it has as much time as a busy machine may need. */
+    /** Runs the check with a timeout that is long enough for a busy machine. */
     private EndpointReport.CheckResult runCheck(EndpointCheck check) {
         return runCheckWithOwnTimeout(new EndpointCheck(
                 check.kind(),
@@ -154,7 +154,7 @@ class EndpointCheckerTest {
         return Objects.requireNonNull(latestResult());
     }
 
-    /** Each check has the whole of its time anew, and on a busy machine one can be over before it comes as far as that. */
+    /** On a busy machine a check can time out before it reaches the expected failure, so wait for that failure. */
     private void awaitUnhealthy(EndpointCheck check, String detail) {
         configure(check, 1);
         await(() -> new EndpointReport.CheckResult(false, detail).equals(latestResult()));
@@ -184,7 +184,7 @@ class EndpointCheckerTest {
         exchange.close();
     }
 
-    /** What a server does with each connection. */
+    /** Handles one accepted connection. */
     private interface SocketHandler {
         void handle(Socket socket) throws Exception;
     }
@@ -305,7 +305,7 @@ class EndpointCheckerTest {
         });
         awaitUnhealthy(
                 check(Kind.HTTP, port), "timed out after 300 ms, reading the body of a response with status 200");
-        // Whoever looks for a text has seen enough once it is there.
+        // The check stops reading once the expected text has arrived.
         assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "ok")).healthy())
                 .isTrue();
     }
@@ -384,7 +384,7 @@ class EndpointCheckerTest {
                 "timed out after 300 ms, TLS handshake");
     }
 
-    /** Unlike the arbiter's own servers it asks for no certificate in return. */
+    /** Unlike the arbiter's listeners, this server does not request a client certificate. */
     private static SSLContext serverContext(TlsSettings settings) throws SSLException {
         return ((JdkSslContext) SslContextBuilder.forServer(
                                 settings.certificate().toFile(), settings.key().toFile())
@@ -393,7 +393,7 @@ class EndpointCheckerTest {
                 .context();
     }
 
-    // In a row, and one at a time
+    // Consecutive checks
 
     @Test
     void probesFailingEndpointSeriallyUntilRecovery() throws IOException {

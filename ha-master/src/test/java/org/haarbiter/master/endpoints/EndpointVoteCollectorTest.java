@@ -26,7 +26,7 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.junit.jupiter.api.Test;
 
-/** The leader m1 of three masters. */
+/** Tests vote collection on m1, the leader of three masters. */
 class EndpointVoteCollectorTest {
     private static final int HEARTBEAT_TIMEOUT_MILLIS = 200;
     private static final QuorumTopology MASTERS = new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "", "m2", "", "m3", "")));
@@ -65,7 +65,7 @@ class EndpointVoteCollectorTest {
                 "web",
                 new EndpointReport.GroupResults(
                         1, new TreeMap<>(Map.of("a", new EndpointReport.CheckResult(healthy, "tried")))))));
-        // As it crosses the wire.
+        // Round-trip through the codec.
         Objects.requireNonNull(responses.remove(master))
                 .complete(EndpointReportCodec.fromResponse(EndpointReportCodec.toResponse(report)));
     }
@@ -112,12 +112,12 @@ class EndpointVoteCollectorTest {
         tick(100);
         assertThat(queried).as("not yet").hasSize(3);
         tick(101);
-        assertThat(queried).as("m3 hasn't answered yet").endsWith("m1", "m2").hasSize(5);
+        assertThat(queried).as("m3 has not responded yet").endsWith("m1", "m2").hasSize(5);
         Objects.requireNonNull(responses.remove("m3"))
                 .completeExceptionally(new IllegalStateException("no connection"));
         tick(201);
         assertThat(queried)
-                .as("m3 has failed, and is asked again")
+                .as("m3 failed and is queried again")
                 .endsWith("m3")
                 .hasSize(6);
     }

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 class RiseFallCounterTest {
     private final RiseFallCounter counter = new RiseFallCounter(2, 3);
 
-    /** One letter a check: y success, n failure; what is known after each, ? for nothing. */
+    /** Takes one letter per check (y for success, n for failure) and returns the health after each (? for unknown). */
     private String healthAfter(String checks) {
         StringBuilder states = new StringBuilder();
         for (int i = 0; i < checks.length(); i++) {

@@ -1,4 +1,4 @@
-/** Real sockets, checked. */
+/** Tests of endpoint health checks on real sockets. */
 @NullMarked
 package org.haarbiter.master.endpoints;
 

@@ -32,15 +32,15 @@ class HookRunnerTest {
     private static final int GROUPS = 1_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-    /** The log of one master: an entry is applied at once. */
+    /** A single-master log that applies each entry immediately. */
     private static final class FakeLog implements HookRunner.Listener {
         private ClusterState state = ClusterState.empty();
         private long index;
 
-        /** By group, the indices of the entries for which a hook was run. */
+        /** The indexes of the entries for which a hook ran, by group. */
         final TreeMap<String, List<String>> runs = new TreeMap<>();
 
-        /** Groups that are still to switch: five while a hook runs. */
+        /** Groups that have yet to switch. Five switch while each hook runs. */
         private final List<String> pendingGroups = new ArrayList<>();
 
         synchronized void apply(LogEntry entry) {
@@ -123,7 +123,7 @@ class HookRunnerTest {
 
         @Override
         public void onBeforeHookFinished(String group, long startIndex, String veto) {
-            // No rule waits for it here.
+            // No rule waits for the hook in this test.
         }
 
         @Override
@@ -157,7 +157,7 @@ class HookRunnerTest {
         log.switchNext(GROUPS / 2);
         List<HookCall> due = HookCall.due(log.state().groups().values());
         while (!due.isEmpty()) {
-            // A process for each would take minutes on a busy machine.
+            // Starting a process for each would take minutes on a busy machine.
             HookCall call = due.get(0);
             log.commit(timestampMillis -> call.toLogEntry("it ended well", new TreeMap<>(), timestampMillis));
             due = HookCall.due(log.state().groups().values());

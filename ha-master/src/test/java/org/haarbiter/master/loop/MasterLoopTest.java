@@ -35,7 +35,7 @@ class MasterLoopTest {
         public void onFatalError(String message, Throwable cause) {}
     }
 
-    /** Whoever gets an answer asks again at once, so that there is always a question. */
+    /** Each response triggers the next read, so the queue is never empty. */
     private static void readContinuously(MasterLoop loop) {
         var unused = loop.queryLowPriority(arbiter -> {
                     long end = System.nanoTime() + 3_000_000;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** One member's disk is full or read-only: a small tmpfs, which only root may mount. */
+/** Makes one node's disk full or read-only. Uses a small tmpfs, so it needs root. */
 class DiskFullTest {
     @TempDir
     Path root;
@@ -61,7 +61,8 @@ class DiskFullTest {
     }
 
     private static void runDiskFullScenario(Member victim, Path mount, RaftCluster cluster) throws Exception {
-        // The full one last: the first loads the native library from its directory, which then can't be unmounted.
+        // Start the node with the tmpfs last: the first node loads the native library from its directory, which
+        // prevents unmounting.
         for (int i = 2; i >= 0; i--) {
             cluster.get(i).start();
         }
@@ -74,9 +75,9 @@ class DiskFullTest {
         String large = "x".repeat(100_000);
         for (int i = 0; victim.state.fatalError.get() == null && i < 1000; i++) {
             CompletableFuture<Long> entry = victim.propose(large + i);
-            await("an answer", entry::isDone);
+            await("a response", entry::isDone);
         }
-        await("the fault", () -> victim.state.fatalError.get() != null);
+        await("the fatal error", () -> victim.state.fatalError.get() != null);
         assertThat(victim.state.fatalError.get())
                 .contains("the disk of " + mount + " is full or read-only")
                 .contains("free space");
@@ -84,7 +85,7 @@ class DiskFullTest {
         newLeader.propose("goes on").get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
 
         victim.stop();
-        fill(mount.resolve("filler-2")); // the storage gave some blocks back when it was closed
+        fill(mount.resolve("filler-2")); // the storage freed some blocks when it was closed
         assertThatThrownBy(victim::start)
                 .isInstanceOf(RaftStartException.class)
                 .hasMessageContaining("is full or read-only");

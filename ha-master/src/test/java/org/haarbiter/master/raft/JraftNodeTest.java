@@ -27,7 +27,7 @@ import org.haarbiter.master.raft.RaftCluster.Member;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real nodes, one process. */
+/** Tests real Raft nodes in one process. */
 class JraftNodeTest {
     @TempDir
     Path root;
@@ -111,14 +111,14 @@ class JraftNodeTest {
                                 acknowledged.add(value);
                                 break;
                             } catch (InterruptedException | ExecutionException | TimeoutException e) {
-                                unacknowledged.incrementAndGet(); // such a word may or may not be there
+                                unacknowledged.incrementAndGet(); // such an entry may or may not be committed
                             }
                         }
                     }
                 }
             });
             client.start();
-            await("entries flow", () -> acknowledged.size() > 50);
+            await("entries are committed", () -> acknowledged.size() > 50);
             Member first = cluster.awaitLeader();
             first.node().transport().isolate();
             Member second = cluster.awaitLeaderOtherThan(first);
@@ -184,7 +184,8 @@ class JraftNodeTest {
             assertNotLeader(cluster.follower().node().confirmLeadership(term));
 
             leader.node().transport().isolate();
-            // From the cut on it must never be confirmed, though for a while it still believes that it leads.
+            // After the partition its leadership must never be confirmed, although it considers itself the leader for a
+            // while.
             assertThatThrownBy(() -> awaitDone(leader.node().confirmLeadership(term)))
                     .isInstanceOf(ExecutionException.class);
             Member newLeader = cluster.awaitLeaderOtherThan(leader);
@@ -206,7 +207,7 @@ class JraftNodeTest {
         try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withSnapshots(600, 40))) {
             List<String> values = proposeAll(cluster.awaitLeader(), "word-", 100);
             cluster.awaitReplicated(values);
-            // One that fell behind on a busy machine gets the leader's instead of saving its own.
+            // A node that fell behind on a busy machine installs the leader's snapshot instead of saving its own.
             await(
                     "snapshots",
                     () -> cluster.running().stream()
@@ -266,7 +267,7 @@ class JraftNodeTest {
             awaitDone(leader.node().removeMember(leaving.address()));
             assertThat(leader.node().members()).hasSize(3).doesNotContain(leaving.address());
             int countBefore = acknowledged.size();
-            await("entries flow", () -> acknowledged.size() > countBefore + 20);
+            await("entries are committed", () -> acknowledged.size() > countBefore + 20);
             stop.set(true);
             awaitDone(client);
             leaving.stop();
@@ -276,7 +277,7 @@ class JraftNodeTest {
 
     @Test
     void rejectsAddingUnreachableMember() throws Exception {
-        // The leader gives it up after some election timeouts.
+        // The leader aborts the change after several election timeouts.
         try (RaftCluster cluster = RaftCluster.startNew(3, root, s -> s.withElection(1_000, 700))) {
             Member leader = cluster.awaitLeader();
             assertThatThrownBy(() -> awaitDone(leader.node().addMember(RaftCluster.freeAddress())))
@@ -304,7 +305,7 @@ class JraftNodeTest {
             proposeAll(leader, "word-", 3);
             CompletableFuture<Long> poison = leader.propose(RecordingLogListener.POISON);
             assertThatThrownBy(() -> awaitDone(poison)).isInstanceOf(ExecutionException.class);
-            await("the fault", () -> leader.state.fatalError.get() != null);
+            await("the fatal error", () -> leader.state.fatalError.get() != null);
             assertThat(leader.state.fatalError.get())
                     .contains("cannot apply entry")
                     .contains(RecordingLogListener.POISON);

@@ -14,7 +14,7 @@ import java.util.List;
 import org.haarbiter.common.fuzz.Fuzz;
 import org.junit.jupiter.api.Test;
 
-/** The port on which masters speak with each other. */
+/** Fuzzes the port that masters use to communicate with each other. */
 class PeerFuzzTest {
     private static final String CLUSTER = "c";
 
@@ -47,7 +47,7 @@ class PeerFuzzTest {
         return bytes;
     }
 
-    /** Something in each field, so that what is in it can be changed. */
+    /** Sets every field, so that the fuzzer can mutate them all. */
     private static Message populate(Message message, int depth) {
         Message.Builder builder = message.toBuilder();
         for (FieldDescriptor field : message.getDescriptorForType().getFields()) {

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** A stranger on the masters' port. */
+/** Tests the Raft port against unauthenticated clients. */
 class PeerServerTest {
     private static final int READ_TIMEOUT_MILLIS = 10_000;
 
@@ -47,7 +47,7 @@ class PeerServerTest {
     private HostPort address = new HostPort("127.0.0.1", 1);
     private PeerTransport transport = new PeerTransport(RaftSettings.of("test", address, List.of(), Path.of("unused")));
 
-    /** Counts how often it is read back from bytes. */
+    /** Counts how often it is deserialized. */
     static final class DeserializationTrap implements Serializable {
         private static final long serialVersionUID = 1L;
         static final AtomicInteger DESERIALIZATIONS = new AtomicInteger();
@@ -129,7 +129,7 @@ class PeerServerTest {
         void writeTo(DataOutputStream out) throws IOException;
     }
 
-    /** Says this and expects to be disconnected without an answer. */
+    /** Sends the payload and expects the connection to be closed without a response. */
     private void assertDisconnects(Payload payload) throws IOException {
         try (Socket socket = connect()) {
             payload.writeTo(new DataOutputStream(socket.getOutputStream()));
@@ -191,7 +191,7 @@ class PeerServerTest {
         try (Socket socket = connect()) {
             DataOutputStream out = new DataOutputStream(socket.getOutputStream());
             greet(out, "HARAFT" + version + " ha-test");
-            // Nothing counts after that, not even a valid greeting.
+            // Everything after that is ignored, even a valid greeting.
             greet(out, RaftFrameDecoder.GREETING + "ha-test");
             writeFrame(out, 1, ping());
             assertThat(socket.getInputStream().readAllBytes())
@@ -292,10 +292,10 @@ class PeerServerTest {
         for (int length : new int[] {Integer.MAX_VALUE, RaftFrame.MAX_BYTES + 1, RaftFrame.HEADER_BYTES - 1, 0, -1}) {
             assertDisconnects(out -> {
                 greet(out, RaftFrameDecoder.GREETING + "ha-test");
-                out.writeInt(length); // and not one byte more
+                out.writeInt(length); // send nothing more
             });
         }
-        assertDisconnects(out -> out.writeInt(129)); // more than a greeting may have
+        assertDisconnects(out -> out.writeInt(129)); // exceeds the maximum greeting size
     }
 
     @Test

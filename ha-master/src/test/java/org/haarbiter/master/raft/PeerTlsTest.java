@@ -39,7 +39,7 @@ class PeerTlsTest {
     @TempDir
     Path root;
 
-    /** A key that certifies itself, for the loopback address of the tests; made by the JDK's own tool. */
+    /** A self-signed certificate for the loopback address, generated with keytool. */
     private KeyStore key(String name) throws Exception {
         Path file = root.resolve(name + ".p12");
         Process tool = new ProcessBuilder(
@@ -120,7 +120,7 @@ class PeerTlsTest {
         }
     }
 
-    /** Such as one that was removed: whether it is a member isn't asked. */
+    /** Membership is not checked, so a removed master's certificate is accepted too. */
     @Test
     void acceptsMasterCertificateUntilRevoked() throws Exception {
         TestCa ca = new TestCa(root, "authority");
@@ -163,7 +163,7 @@ class PeerTlsTest {
                     socket.bind(new InetSocketAddress("127.77.1." + (1 + i % 100), 0));
                     socket.connect(new InetSocketAddress(address.host(), address.port()));
                 } catch (IOException e) {
-                    // Too many are open, or it is the end of the test.
+                    // Too many connections are open, or the test has ended.
                     Thread.onSpinWait();
                 }
                 LockSupport.parkNanos(1_000_000);
@@ -177,7 +177,7 @@ class PeerTlsTest {
             listener.server().bind();
             com.alipay.sofa.jraft.rpc.RaftRpcServerFactory.addRaftRequestProcessors(
                     listener.server(), Runnable::run, Runnable::run, Runnable::run);
-            // It wants to be connected with the master there, which is away and comes back.
+            // Link to a master that is down now and restarts later.
             listener.link(new HostPort("127.0.0.1", 1));
             flooder.start();
             RaftCluster.await(
@@ -205,7 +205,7 @@ class PeerTlsTest {
         PeerTransport plain = new PeerTransport(clientSettings);
         PeerTransport foreign = new PeerTransport(clientSettings.withTls(tls(foreignKey, clusterKey)));
         PeerTransport trustedPeer = new PeerTransport(clientSettings.withTls(tls(clusterKey, clusterKey)));
-        // Its certificate is good, and it may be that of an agent: here only the name "ours" makes a master.
+        // The certificate is valid but could belong to an agent. Here only the name "ours" identifies a master.
         PeerTls mastersOnly = tls(clusterKey, clusterKey);
         PeerTransport strict = new PeerTransport(RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root)
                 .withTls(new PeerTls(
@@ -225,10 +225,10 @@ class PeerTlsTest {
                         .isInstanceOf(TimeoutException.class);
             }
             assertThat(trustedPeer.link(address).isReady()).isTrue();
-            // As the one that connects it gives up ...
+            // As a client, it aborts the connection.
             assertThatThrownBy(() -> strict.link(address).whenReady().get(1, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
-            // ... and as the one that accepts it answers nobody.
+            // As a server, it does not respond.
             strict.server().bind();
             com.alipay.sofa.jraft.rpc.RaftRpcServerFactory.addRaftRequestProcessors(
                     strict.server(), Runnable::run, Runnable::run, Runnable::run);

@@ -19,7 +19,7 @@ import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.common.polling.Eventually;
 import org.jspecify.annotations.Nullable;
 
-/** Real nodes in this process, on addresses of the loopback net. */
+/** A Raft cluster of real nodes in this process, on loopback addresses. */
 final class RaftCluster implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofSeconds(30);
     private static final Logger JRAFT_LOG = Logger.getLogger("com.alipay.sofa.jraft");
@@ -34,7 +34,7 @@ final class RaftCluster implements AutoCloseable {
     private final UnaryOperator<RaftSettings> customizer;
     private final List<Member> members = new ArrayList<>();
 
-    /** One member, running or not; a restart gives it a new node and an empty state. */
+    /** One member, running or stopped. A restart creates a new node with an empty state machine. */
     static final class Member {
         final RaftSettings settings;
 
@@ -77,7 +77,7 @@ final class RaftCluster implements AutoCloseable {
             node = null;
         }
 
-        /** Ends without a word to the others. */
+        /** Stops the node without notifying the others. */
         void kill() {
             node().transport().isolate();
             stop();
@@ -93,10 +93,10 @@ final class RaftCluster implements AutoCloseable {
         this.customizer = customizer;
     }
 
-    /** Makes tests of refusals silent: loads this class, which sets the log levels. */
+    /** Loads this class, which sets the log levels, so that tests of rejections log nothing. */
     static void silenceLogs() {}
 
-    /** Members that are not started yet. */
+    /** Creates a cluster without starting its members. */
     static RaftCluster of(int size, Path root, UnaryOperator<RaftSettings> customizer) throws IOException {
         RaftCluster cluster = new RaftCluster(root, customizer);
         List<HostPort> addresses = new ArrayList<>();
@@ -117,14 +117,14 @@ final class RaftCluster implements AutoCloseable {
         return cluster;
     }
 
-    /** A further member in join mode, not started yet. */
+    /** Creates an additional member in join mode, without starting it. */
     Member newJoiningMember() throws IOException {
         Member member = member(freeAddress(), List.of());
         members.add(member);
         return member;
     }
 
-    /** Tests hold on to their leader for as long as a busy machine takes for hundreds of entries on disk. */
+    /** The election timeout is long enough for a busy machine to write hundreds of entries without a leader change. */
     private Member member(HostPort address, List<HostPort> initial) {
         return new Member(
                 customizer.apply(RaftSettings.of("test", address, initial, root.resolve(String.valueOf(address.port())))
@@ -139,10 +139,10 @@ final class RaftCluster implements AutoCloseable {
         return members.stream().filter(Member::isRunning).toList();
     }
 
-    /** The one running member that leads, knows it, and whose followers know it. */
+    /** Waits until exactly one running member leads and all others follow it. */
     Member awaitLeader() {
         List<Member> found = new ArrayList<>();
-        await("one leader that all follow", () -> {
+        await("one leader that all members follow", () -> {
             found.clear();
             running().stream().filter(m -> m.state.leadingTerm() >= 0).forEach(found::add);
             return found.size() == 1
@@ -153,10 +153,10 @@ final class RaftCluster implements AutoCloseable {
         return found.get(0);
     }
 
-    /** A running member that leads, whatever the others know. */
+    /** Waits until another running member leads, whether or not the others know it yet. */
     Member awaitLeaderOtherThan(Member old) {
         List<Member> found = new ArrayList<>();
-        await("another leader than " + old.address(), () -> {
+        await("a leader other than " + old.address(), () -> {
             running().stream()
                     .filter(m -> m != old && m.state.leadingTerm() >= 0)
                     .forEach(found::add);
@@ -176,7 +176,7 @@ final class RaftCluster implements AutoCloseable {
                 () -> running().stream().allMatch(m -> m.state.values().equals(values)));
     }
 
-    /** Proposes words of this stem one after the other, all acknowledged. */
+    /** Proposes values with the given prefix one at a time, and waits for each to be committed. */
     static List<String> proposeAll(Member leader, String prefix, int count) throws Exception {
         List<String> values = new ArrayList<>();
         List<CompletableFuture<Long>> results = new ArrayList<>();

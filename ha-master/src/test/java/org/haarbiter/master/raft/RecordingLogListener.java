@@ -8,9 +8,9 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A state that is the list of all words ever committed. */
+/** A state machine that records every committed value. */
 final class RecordingLogListener implements LogListener {
-    /** Applying this word throws. */
+    /** Applying this value throws an exception. */
     static final String POISON = "poison";
 
     private final List<String> values = new ArrayList<>();
@@ -72,7 +72,7 @@ final class RecordingLogListener implements LogListener {
         return values.size();
     }
 
-    /** The term it was told to lead in; -1 when it doesn't. */
+    /** The term in which this node leads, or -1 if it is not the leader. */
     synchronized long leadingTerm() {
         return leadingTerm;
     }

@@ -1,4 +1,4 @@
-/** Tests of the replicated log with real nodes. */
+/** Tests of the Raft log with real nodes. */
 @NullMarked
 package org.haarbiter.master.raft;
 

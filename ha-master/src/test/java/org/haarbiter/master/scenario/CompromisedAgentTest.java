@@ -17,7 +17,7 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.junit.jupiter.api.Test;
 
-/** What whoever has the key of one member's agent can make every master keep in its memory, and write. */
+/** Bounds the memory and log space that an attacker with one agent's key can consume on the masters. */
 class CompromisedAgentTest extends TenGroupFixture {
     private static final ScenarioLine LINE = new ScenarioLine("", 0, List.of());
     private static final int FLOOD_SIZE = 600;
@@ -26,7 +26,7 @@ class CompromisedAgentTest extends TenGroupFixture {
 
     private final HeartbeatResponder<String> responder = new HeartbeatResponder<>(arbiter, 5, 50);
 
-    /** Beside a node that nobody has heard of before, with a word of some length that is like no other. */
+    /** A heartbeat for a previously unknown node, with a long, unique value. */
     private static Heartbeat fakeNodeHeartbeat(int number) {
         ScenarioAgent node = new ScenarioAgent("search", "thief/n" + number);
         node.set(LINE, "engine", "elasticsearch");
@@ -34,7 +34,7 @@ class CompromisedAgentTest extends TenGroupFixture {
         return node.heartbeat();
     }
 
-    /** Of an agent that has just been started and doesn't reach its server. */
+    /** A heartbeat from a newly started agent that cannot connect to its server. */
     private static Heartbeat newAgentHeartbeat(int number) {
         ScenarioAgent agent = new ScenarioAgent("g0", "c");
         agent.set(LINE, "session", Integer.toString(FLOOD_SIZE + number));

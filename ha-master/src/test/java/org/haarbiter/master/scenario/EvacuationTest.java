@@ -21,7 +21,7 @@ import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Test;
 
-/** What becomes of many groups when a person wants their site empty, and full again. */
+/** Tests site evacuation and failback with many groups. */
 class EvacuationTest extends TenGroupFixture {
     private int maxConcurrent;
 
@@ -37,7 +37,7 @@ class EvacuationTest extends TenGroupFixture {
         return submit(MasterScenario.evacuationCommand(new SiteSpec("north", parallelism), action));
     }
 
-    /** Lets time pass; the groups that began a planned switch, in the order in which they did. */
+    /** Advances time and returns the groups that started a switchover, in order. */
     private List<String> runSwitchovers(int millis) {
         List<String> moved = new ArrayList<>();
         for (int elapsed = 0; elapsed < millis; elapsed += STEP_MILLIS) {
@@ -91,7 +91,7 @@ class EvacuationTest extends TenGroupFixture {
         assertThat(groupsInNorth()).hasSize(NORTH_GROUPS);
         assertThat(state.groups().values())
                 .allMatch(group -> group.primary().equals("a") && group.phase() instanceof Phase.Steady);
-        assertThat(state.sites()).as("it is over").isEmpty();
+        assertThat(state.sites()).as("the evacuation has finished").isEmpty();
     }
 
     @Test
@@ -141,7 +141,7 @@ class EvacuationTest extends TenGroupFixture {
         agent(new org.haarbiter.master.core.observed.PeerLivenessReport.MemberName("g9", "a"))
                 .killServer();
         advance(5_000);
-        assertThat(groupsInNorth()).as("there is no other").containsExactly("g9");
+        assertThat(groupsInNorth()).as("no other group can move").containsExactly("g9");
         assertThat(submit(new AdminCommand.Switchover("g0", "a", 0, 0, "ann", "test")))
                 .contains("a is in site north, which is evacuated");
         evacuate(Evacuation.Action.END, 0);
@@ -158,7 +158,7 @@ class EvacuationTest extends TenGroupFixture {
             agent(new org.haarbiter.master.core.observed.PeerLivenessReport.MemberName(group, "a"))
                     .killServer();
         }
-        assertThat(advance(5_000)).as("the other's primary is in the south").containsExactly("g9");
+        assertThat(advance(5_000)).as("the other group's primary is in the south").containsExactly("g9");
         nowMillis += 60_000;
         apply(Objects.requireNonNull(arbiter.expirePause(nowMillis)));
         assertThat(arbiter.expirePause(nowMillis)).isNull();

@@ -22,7 +22,7 @@ import org.haarbiter.master.core.state.SwitchStep;
 import org.haarbiter.master.core.state.WriteOutage;
 import org.junit.jupiter.api.Test;
 
-/** What a leader does when many groups lose their primaries at once. */
+/** Tests the leader's behaviour when many groups lose their primaries at once. */
 class MassFailureTest extends TenGroupFixture {
     private void reportFromPeer(String master, Set<MemberName> peerReachable, int reachableCount) {
         long requestedNanos = nanos();
@@ -57,7 +57,7 @@ class MassFailureTest extends TenGroupFixture {
         assertThat((arbiter.liveness().massFailureMessage() != null)).isTrue();
         assertThat(explain(0)).contains("6 of 10 primaries became unreachable at once", "none of m3 has confirmed yet");
         reportFromPeer("m2", Set.of(), 16);
-        assertThat(advance(STEP_MILLIS)).as("m2 stands beside the leader").isEmpty();
+        assertThat(advance(STEP_MILLIS)).as("m2 is in the leader's site").isEmpty();
         reportFromPeer("m3", Set.of(primary(1)), 17);
         assertThat(explain(1)).contains("m3 can still reach a");
         assertThat(advance(STEP_MILLIS))
@@ -91,10 +91,10 @@ class MassFailureTest extends TenGroupFixture {
     void confirmationTimesOutOnlyAfterSomePeerResponded() {
         partitionNorth();
         assertThat(advance(TIMEOUT_MILLIS + MASS_FAILURE.confirmTimeoutMillis() + 500))
-                .as("no master has answered at all")
+                .as("no master has responded")
                 .isEmpty();
         reportFromPeer("m3", Set.of(primary(0), primary(1)), 18);
-        assertThat(advance(STEP_MILLIS)).as("the doubt has lasted long enough").isNotEmpty();
+        assertThat(advance(STEP_MILLIS)).as("the confirmation timeout has expired").isNotEmpty();
     }
 
     @Test
@@ -158,19 +158,22 @@ class MassFailureTest extends TenGroupFixture {
         reportFromPeer("m3", Set.of(primary(9), primary(8)), 28);
         assertThat(arbiter.liveness().betterLeader(nanos())).isEqualTo("m3");
         assertThat(arbiter.liveness().betterLeader(nanos()))
-                .as("not again at once")
+                .as("no immediate second transfer")
                 .isNull();
         advance(5 * TIMEOUT_MILLIS);
         reportFromPeer("m3", Set.of(primary(9), primary(8)), 28);
         assertThat(arbiter.liveness().betterLeader(nanos()))
-                .as("after twice as long, or one member could move the lead for ever")
+                .as("the backoff doubles, or one member could cause endless leadership transfers")
                 .isNull();
         advance(4 * TIMEOUT_MILLIS);
         reportFromPeer("m3", Set.of(primary(9), primary(8)), 28);
         assertThat(arbiter.liveness().betterLeader(nanos())).isEqualTo("m3");
     }
 
-    /** Simulator seed 52375: the turns of these switches were taken for old ones later, and others began beside them. */
+    /**
+     * Simulator seed 52375: the slots of these switches were later treated as stale, which exceeded the concurrency
+     * limit.
+     */
     @Test
     void uncommittedSwitchOccupiesNoSlot() {
         agents.forEach((name, agent) -> {
@@ -202,9 +205,9 @@ class MassFailureTest extends TenGroupFixture {
         nowMillis += STEP_MILLIS;
         deliverHeartbeats();
         List<String> first = evaluate().stream().map(LogEntry::group).toList();
-        assertThat(first).as("three at once, two of a site").containsExactly("g5", "g1", "g6");
+        assertThat(first).as("three concurrent failovers, at most two per site").containsExactly("g5", "g1", "g6");
         assertThat(arbiter.decide("g7", nanos(), nowMillis))
-                .as("others wait before it")
+                .as("other groups are queued ahead of it")
                 .isNull();
         assertThat(arbiter.queuedSwitches()).isEqualTo(GROUPS - 3);
         List<String> all = new ArrayList<>(first);

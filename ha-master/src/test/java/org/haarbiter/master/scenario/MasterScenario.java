@@ -100,11 +100,11 @@ final class MasterScenario {
     private final TreeMap<String, ScenarioAgent> agents = new TreeMap<>();
     private final TreeMap<String, String> printedGoals = new TreeMap<>();
     private final List<LogEntry> entries = new ArrayList<>();
-    /** Heartbeats that are on their way, with their members. */
+    /** Delayed heartbeats, each with its member. */
     private final List<Map.Entry<String, Heartbeat>> inFlight = new ArrayList<>();
 
     private final TreeMap<String, Arbiter> masters = new TreeMap<>();
-    /** Of each master the members that it doesn't hear. */
+    /** The members whose heartbeats are dropped, by master. */
     private final TreeMap<String, TreeSet<String>> unreachable = new TreeMap<>();
 
     private Timeouts timeouts = new Timeouts(
@@ -131,7 +131,7 @@ final class MasterScenario {
     private String printedBlock = "";
     private boolean muted;
 
-    /** The transcript with its outputs derived anew. */
+    /** Returns the scenario with its outputs regenerated. */
     static String run(String file, String text) {
         MasterScenario scenario = new MasterScenario();
         return scenario.out.run(file, text, scenario::execute);
@@ -168,7 +168,7 @@ final class MasterScenario {
             case "converge" -> members(line, line.arguments()).forEach(this::applyGoal);
             case "wait" -> advanceTime(line);
             case "stall" -> {
-                // The machine of this master stood still: heartbeats were lost, nothing was looked at.
+                // The master's host was suspended, so it received no heartbeats and evaluated nothing.
                 nowMillis += line.millis(line.argument(0, "time"), "a time");
                 line.requireAtMost(1);
             }
@@ -397,7 +397,9 @@ final class MasterScenario {
         return currentLeader;
     }
 
-    /** Adopts a group whose first member is the primary, and brings it to rest; only the end is in the transcript. */
+    /**
+     * Adopts a group whose first member is the primary and runs it until it is steady. Only the final state is printed.
+     */
     private void adoptSteadyGroup(ScenarioLine line) {
         requireLeader(line);
         muted = true;
@@ -424,7 +426,7 @@ final class MasterScenario {
         startMillis = nowMillis;
     }
 
-    /** The member that a line tells something of. */
+    /** Applies the line's settings to an agent and returns its member. */
     private String configureAgent(ScenarioLine line) {
         String name = line.argument(0, "member");
         ScenarioAgent agent = agents.computeIfAbsent(name, n -> new ScenarioAgent(GROUP, n));
@@ -440,7 +442,7 @@ final class MasterScenario {
     }
 
     private void deliver(String name, Heartbeat heartbeat) {
-        // No two heartbeats arrive at the same moment: rules ask which was first.
+        // Heartbeats get distinct arrival times, because rules compare them.
         arrivals++;
         boolean accepted = false;
         for (Map.Entry<String, Arbiter> master : masters.entrySet()) {
@@ -644,7 +646,7 @@ final class MasterScenario {
         return new AdminCommand.ConfirmAddresses(GROUP, changes, "ann", "new network");
     }
 
-    /** MySQL servers at the addresses of these members; the last word may be a durability. */
+    /** Registers MySQL servers at these members' addresses. The last token may be a durability mode. */
     private static AdminCommand registerCommand(ScenarioLine line) {
         List<String> members = new ArrayList<>();
         String durability = null;
@@ -685,7 +687,7 @@ final class MasterScenario {
         };
     }
 
-    /** NAME, and removed, primary, replicas, or MEMBER[,MEMBER] fallback=WORD. */
+    /** NAME, and removed, primary, replicas, or MEMBER[,MEMBER] fallback=MODE. */
     private static AdminCommand trafficClassCommand(ScenarioLine line) {
         line.requireAtMost(3);
         String name = line.argument(0, "name");
@@ -717,7 +719,7 @@ final class MasterScenario {
         }
     }
 
-    /** What the leader's thread does after each input: looks at the group, and at what its members should be told. */
+    /** Evaluates the group and the members' goals, as the leader's thread does after each input. */
     private void evaluate() {
         for (Arbiter master : masters.values()) {
             if (master != leader) {
@@ -730,7 +732,7 @@ final class MasterScenario {
         }
         LogEntry entry = currentLeader.decide(GROUP, nanos(), wallMillis());
         if (entry == null) {
-            // As with each tick, when the groups are asked in the order of their importance.
+            // As on each tick, when the groups are evaluated in priority order.
             entry = currentLeader.decide(nanos(), wallMillis()).stream()
                     .findFirst()
                     .orElse(null);
@@ -743,7 +745,7 @@ final class MasterScenario {
             printedBlock = "";
         } else if (proposed == null) {
             Explanation decisive = decisiveExplanation(currentLeader);
-            // A time that grows with each heartbeat is no news.
+            // Ignore durations that grow with every heartbeat.
             String blockText = decisive.outcome().equals("blocks")
                     ? decisive.rule() + " " + decisive.message().replaceAll("[0-9]+ ms", "N ms")
                     : "";
@@ -764,7 +766,7 @@ final class MasterScenario {
         }
     }
 
-    /** The rule that acts or holds, or the last one. */
+    /** The rule that fires or blocks, or else the last rule. */
     private Explanation decisiveExplanation(Arbiter currentLeader) {
         List<Explanation> all = currentLeader.explain(GROUP, nanos(), wallMillis());
         for (Explanation explanation : all) {
@@ -792,7 +794,7 @@ final class MasterScenario {
         matching.forEach(this::print);
     }
 
-    /** As hactl status shows them. */
+    /** Prints the problems as hactl status shows them. */
     private void printProblems(ScenarioLine line) {
         line.requireAtMost(0);
         GroupSummary summary =
@@ -920,7 +922,7 @@ final class MasterScenario {
         }
     }
 
-    /** Whom the leader finds well now, committed at once, and what the zone shall therefore say of the group. */
+    /** Commits the members that the leader considers healthy now, and prints the group's resulting DNS records. */
     private void printDns(ScenarioLine line) {
         line.requireAtMost(0);
         Arbiter currentLeader = requireLeader(line);
@@ -929,7 +931,7 @@ final class MasterScenario {
             apply(entry);
             currentLeader.onProposalEnded(entry.group());
         }
-        // Names lead to IP addresses only, and transcripts call hosts by their members.
+        // DNS records need IP addresses, but scenario files name hosts after their members.
         Group group = Objects.requireNonNull(state.group(GROUP));
         TreeMap<String, String> hostsByAddress = new TreeMap<>();
         TreeMap<String, SortedSet<String>> addresses = new TreeMap<>();

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Every transcript says what the core says; -Dscenarios.rewrite=true writes them anew. */
+/** Every scenario file matches the core's output. {@code -Dscenarios.rewrite=true} regenerates the files. */
 class MasterScenariosTest {
     static List<Path> scenarioFiles() throws IOException {
         return ScenarioFile.files();
@@ -32,7 +32,7 @@ class MasterScenariosTest {
         String all = ScenarioFile.readAll();
         List<String> missing = new ArrayList<>();
         for (Rule rule : Rule.values()) {
-            // A pause only ever holds.
+            // The pause rule only blocks; it never fires.
             if (rule != Rule.PAUSED && !all.contains(" " + rule + " fires: ")) {
                 missing.add(rule + " fires");
             }

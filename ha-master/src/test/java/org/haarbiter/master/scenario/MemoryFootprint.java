@@ -11,10 +11,10 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an object of ours keeps in memory, by itself and through others.
+ * The retained size of an object graph.
  *
- * @param objects how many, each once
- * @param characters of all texts among them
+ * @param objects the number of distinct objects
+ * @param characters the total length of the strings among them
  */
 record MemoryFootprint(long objects, long characters) {
     static MemoryFootprint of(Object root) throws IllegalAccessException {

@@ -27,9 +27,9 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.jspecify.annotations.Nullable;
 
-/** What a scripted agent will say of its server next. A setting stays until another line changes it. */
+/** The next report of a scripted agent. Each value persists until another line changes it. */
 final class ScenarioAgent {
-    /** The words a script may set. */
+    /** The settings that a scenario may use. */
     static final String SETTINGS =
             "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty,"
                     + " accepts-reads, site, version, uncloned, maxmemory, over-maxmemory, engine, address, writable, source,"
@@ -95,7 +95,9 @@ final class ScenarioAgent {
     private List<Problem> problems = List.of();
     private final TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
 
-    /** @param name of a member; of one node of a cluster MEMBER/NODE; of a clone MEMBER@HOST */
+    /**
+     * @param name MEMBER, or MEMBER/NODE for one node of a cluster, or MEMBER@HOST for a clone
+     */
     ScenarioAgent(String group, String name) {
         this(group, name, "north");
     }
@@ -107,7 +109,7 @@ final class ScenarioAgent {
         this.host = name.contains("@") ? name.substring(name.indexOf('@') + 1) : member();
     }
 
-    /** The member that it speaks for, or whose node it is beside. */
+    /** The member that this agent reports for. */
     String member() {
         if (name.contains("@")) {
             return name.substring(0, name.indexOf('@'));
@@ -168,7 +170,7 @@ final class ScenarioAgent {
             }
             case "detail" -> detail = value.replace('_', ' ');
             case "restart" -> {
-                // A restarted server comes up fenced, under another process identity.
+                // A restarted server comes up fenced, with a new process identity.
                 process = line.number(value, "a process number");
                 state = ServerState.RUNNING;
                 detail = "";
@@ -322,7 +324,7 @@ final class ScenarioAgent {
         }
     }
 
-    /** The leader has answered the last heartbeat; the agent looks at its server before the next one. */
+    /** The leader has responded to the last heartbeat. The agent probes its server before it sends the next. */
     void onResponse(Goal goal) {
         if (!goal.supersedes(acceptedTerm, acceptedEpoch) || goal.epoch() < acceptedEpoch) {
             return;
@@ -337,7 +339,7 @@ final class ScenarioAgent {
         respondedSequence = sequence;
     }
 
-    /** From now on the replica reports no contact with its source, whatever goal it obeys. */
+    /** From now on the replica reports no contact with its source, whatever its goal is. */
     void loseSource() {
         sourceLost = true;
     }
@@ -399,7 +401,10 @@ final class ScenarioAgent {
                                 .withConfig(config)));
     }
 
-    /** Of db1 all a's, of db2 all b's and so on: what they write is {@code a:1}, {@code b:1}. */
+    /**
+     * The UUID of db1 is all a's, that of db2 all b's, and so on, so their transactions are {@code a:1} and {@code
+     * b:1}.
+     */
     /** The connection of a member, or of a client at another address that gives no identity. */
     private ReplicaConnections.Connection connection(String client) {
         boolean isMember = client.startsWith("db");

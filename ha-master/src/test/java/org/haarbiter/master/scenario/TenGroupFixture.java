@@ -27,7 +27,10 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.core.state.SwitchEntries;
 
-/** A leader and ten groups in memory, the first six with primaries in the north and two replicas in the south, the others the other way round. */
+/**
+ * A leader and ten in-memory groups. The first six have the primary in the north and two replicas in the south, and the
+ * other four the reverse.
+ */
 abstract class TenGroupFixture {
     static final int GROUPS = 10;
     static final int NORTH_GROUPS = 6;
@@ -117,7 +120,7 @@ abstract class TenGroupFixture {
         return new MemberName("g" + group, "a");
     }
 
-    /** Whoever is audible obeys and is heard; nothing is decided. */
+    /** Every reachable agent applies its goal and sends a heartbeat. No rules are evaluated. */
     void deliverHeartbeats() {
         agents.forEach((name, agent) -> {
             Goal goal = arbiter.goal(name.group(), name.member());
@@ -131,14 +134,14 @@ abstract class TenGroupFixture {
         });
     }
 
-    /** One look at all groups; what it says is committed at once. */
+    /** Evaluates all groups once and commits the resulting entries immediately. */
     List<LogEntry> evaluate() {
         List<LogEntry> entries = new ArrayList<>(arbiter.decide(nanos(), nowMillis));
         entries.forEach(this::apply);
         return entries;
     }
 
-    /** Lets time pass; the groups that began to switch, in the order in which they did. */
+    /** Advances time and returns the groups that started a switch, in order. */
     List<String> advance(int millis) {
         List<String> switched = new ArrayList<>();
         for (int elapsed = 0; elapsed < millis; elapsed += STEP_MILLIS) {

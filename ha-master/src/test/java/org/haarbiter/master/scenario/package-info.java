@@ -1,4 +1,4 @@
-/** Transcripts of the master's core: inputs, and what it said to each, reviewed as diffs. */
+/** Scenario files for the master core: inputs and the resulting decisions, reviewed as diffs. */
 @NullMarked
 package org.haarbiter.master.scenario;
 

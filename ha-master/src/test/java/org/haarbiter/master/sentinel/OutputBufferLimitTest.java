@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class OutputBufferLimitTest {
     private final OutputBufferLimit outputLimit = new OutputBufferLimit(1_000);
 
-    /** A client that reads when the test says so; what it hasn't read fails when it is closed, as netty does it. */
+    /** A client that reads only when the test tells it to. As in Netty, pending writes fail on close. */
     private final class FakeClient extends ChannelOutboundHandlerAdapter {
         final EmbeddedChannel channel = new EmbeddedChannel(this);
         final List<ChannelPromise> pendingWrites = new ArrayList<>();
@@ -47,7 +47,7 @@ class OutputBufferLimitTest {
         assertThat(second.channel.isOpen()).isFalse();
         assertThat(first.channel.isOpen()).isTrue();
         assertThat(third.channel.isOpen()).isTrue();
-        // 700 are left.
+        // 700 bytes are still queued.
         third.enqueue(300);
         assertThat(first.channel.isOpen()).isTrue();
         third.enqueue(1);

@@ -12,7 +12,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** Somebody who sends halves of commands, and no more. */
+/** Tests the decoder against clients that send incomplete commands. */
 class RespDecoderTest {
     private static final String PARTIAL_COMMAND = "*2\r\n$4\r\nPING\r\n$5\r\nag";
 

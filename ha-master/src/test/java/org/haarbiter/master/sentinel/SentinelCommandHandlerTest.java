@@ -60,7 +60,7 @@ class SentinelCommandHandlerTest {
                 });
     }
 
-    /** The answer's bytes, with a blank for each end of line. */
+    /** Returns the reply with each line ending replaced by a space. */
     private String execute(String command) {
         SentinelCommandHandler.Response response = handler.handle(List.of(command.split(" ")));
         return encode(response.replies());
@@ -216,7 +216,7 @@ class SentinelCommandHandlerTest {
         assertThat(new Glob(pattern).matches(channel)).isEqualTo(matches);
     }
 
-    /** A stranger's pattern once kept the thread that answers everybody busy for ever. */
+    /** An unauthenticated client's pattern must not block the thread that serves all clients. */
     @Test
     void pathologicalPatternsMatchQuickly() {
         assertThat(new Glob("*".repeat(60) + "Z").matches("+switch-master")).isFalse();

@@ -17,7 +17,7 @@ import org.haarbiter.common.settings.Credentials;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** The port for clients of Redis Sentinel: anybody in its network can write there. */
+/** Fuzzes the Sentinel port, which any host on the network can reach. */
 class SentinelFuzzTest {
     private static final List<String> COMMANDS = List.of(
             "PING",
@@ -84,7 +84,7 @@ class SentinelFuzzTest {
         String outcome = !errors.isEmpty()
                 ? String.valueOf(errors.get(0).getMessage())
                 : responses == 0 ? "incomplete" : "accepted";
-        // What is left of a command that isn't whole; the channel says that, too.
+        // Releases the remainder of an incomplete command.
         boolean unusedRest = channel.finishAndReleaseAll();
         return outcome;
     }

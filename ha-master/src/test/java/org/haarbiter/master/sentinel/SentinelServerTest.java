@@ -96,7 +96,7 @@ class SentinelServerTest {
     @Test
     void repliesInRequestOrder() throws Exception {
         try (Client client = new Client()) {
-            // The second waits for the quorum; the third doesn't need to, and comes after it all the same.
+            // The second command waits for the quorum. The third does not need it, but its reply must stay in order.
             client.send("PING\r\n*2\r\n$8\r\nSENTINEL\r\n$7\r\nMASTERS\r\nPING again\r\n");
             assertThat(client.readLine()).isEqualTo("+PONG");
             awaitReadIndexCall(1).complete(null);
@@ -115,7 +115,7 @@ class SentinelServerTest {
         assertThat(readIndexCalls).hasSize(1);
         awaitReadIndexCall(1).complete(null);
         assertThat(first).isCompleted();
-        // What was asked before they came says nothing to them.
+        // A read barrier that started before a request arrived does not cover that request.
         assertThat(second).isNotDone();
         assertThat(readIndexCalls).hasSize(2);
         awaitReadIndexCall(2).completeExceptionally(new IllegalStateException("no quorum"));
@@ -209,7 +209,7 @@ class SentinelServerTest {
                 assertThat(client.readLine()).isEqualTo("+PONG");
             }
             assertThat(logRecords.poll(TIMEOUT_MILLIS, TimeUnit.MILLISECONDS))
-                    .as("a word about it")
+                    .as("a log message")
                     .isNotNull();
         } finally {
             logger.removeHandler(handler);

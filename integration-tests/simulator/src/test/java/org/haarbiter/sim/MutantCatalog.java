@@ -10,8 +10,8 @@ import java.util.List;
 import org.haarbiter.sim.MutantRunner.Mutant;
 import org.haarbiter.sim.Simulation.ExtraFaults;
 
-/** The planted bugs. One that isn't found asks for richer faults, not for its removal. */
-@SuppressWarnings("StringConcatToTextBlock") // each line is a line of the source that is replaced
+/** The mutants. If the simulator misses one, add richer faults instead of removing the mutant. */
+@SuppressWarnings("StringConcatToTextBlock") // each line matches a line of the mutated source
 final class MutantCatalog {
     private static final String SPLIT_BRAIN = "1 single writer";
     private static final String LOST_WRITE = "3 no acknowledged write is lost";
@@ -423,7 +423,10 @@ final class MutantCatalog {
                     "&& lastReport.report() != null;",
                     12_000));
 
-    /** Those that one history of thousands shows, or none yet: hunted by {@link MutantRunner#main} alone. */
+    /**
+     * Mutants that only one seed in thousands catches, or none so far. Only {@link MutantRunner#main} searches for
+     * them.
+     */
     static final List<Mutant> RARE = List.of(
             mutant(
                     "a restarted Redis replica that was far behind is preferred to one that kept running",

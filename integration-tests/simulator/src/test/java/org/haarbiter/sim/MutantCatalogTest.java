@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
-/** Each planted bug still fits the source, so that whoever changes a core hears of it from the plain build. */
+/** Every mutant still applies to the sources, so that a change to a core that invalidates one fails the unit tier. */
 class MutantCatalogTest {
 
     @Test

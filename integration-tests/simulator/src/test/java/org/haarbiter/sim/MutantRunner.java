@@ -24,9 +24,9 @@ import javax.tools.ToolProvider;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Proves that the simulator sees: each bug is one small change of the real sources, compiled in memory beside the rest, and
- * must break an invariant, or progress, within its number of seeds. The seed that found it last is tried first, since a search
- * may take minutes; {@link #main} writes down anew which those are.
+ * Shows that the simulator detects bugs. Each mutant is a small edit of the real sources, compiled in memory, and must
+ * violate an invariant or liveness within its seed budget. A search can take minutes, so the recorded seed is tried
+ * first. {@link #main} updates the recorded seeds.
  */
 final class MutantRunner {
     private static final Pattern TOKEN = Pattern.compile("\\w+|\\S");
@@ -39,15 +39,15 @@ final class MutantRunner {
     private static final String SIM = "integration-tests/simulator/src/main/java/org/haarbiter/sim/";
 
     /**
-     * A bug.
+     * A deliberately introduced bug.
      *
-     * @param description what is wrong, as a sentence
-     * @param file whose source is changed
-     * @param edits pairs: a text that must occur exactly once, and what stands there instead
+     * @param description what the bug is
+     * @param file the source file to edit
+     * @param edits pairs of a text that must occur exactly once and its replacement
      * @param firstSeed the first seed to try
-     * @param step the distance between two seeds to try
-     * @param seeds how many seeds may be needed
-     * @param invariant the invariant that must break; null if any will do
+     * @param step the distance between seeds
+     * @param seeds the maximum number of seeds to try
+     * @param invariant the invariant that must be violated; null accepts any
      */
     record Mutant(
             String description,
@@ -67,7 +67,7 @@ final class MutantRunner {
         }
     }
 
-    /** What became of a bug: invariant and sentence are null where no seed found it. */
+    /** The outcome for one mutant. The invariant and the message are null if no seed caught it. */
     record Result(
             Mutant mutant,
             long seed,
@@ -90,7 +90,7 @@ final class MutantRunner {
         return Files.isDirectory(Path.of("ha-master")) ? Path.of("") : Path.of("..", "..");
     }
 
-    /** Those that the simulator finds within minutes. */
+    /** The mutants that the simulator catches within minutes. */
     static List<Mutant> defaults() {
         return MutantCatalog.DEFAULTS;
     }
@@ -121,10 +121,10 @@ final class MutantRunner {
         return SIM + name + ".java";
     }
 
-    /** Runs them on all cores, in the order of the list. */
+    /** Runs the mutants on all cores, in list order. */
     static List<Result> search(List<Mutant> mutants) throws IOException, InterruptedException {
         for (Mutant mutant : mutants) {
-            // One that no longer fits is told at once, not after minutes.
+            // Report a mutant that no longer applies immediately, not after minutes.
             mutatedSource(mutant);
         }
         TreeMap<Integer, Result> results = new TreeMap<>();
@@ -180,7 +180,7 @@ final class MutantRunner {
         return new Result(mutant, -1, null, null, millisSince(start));
     }
 
-    /** By story. */
+    /** The recorded seeds, by mutant description. */
     private static TreeMap<String, Long> recordedSeeds() throws IOException {
         TreeMap<String, Long> seeds = new TreeMap<>();
         for (String line : Files.readAllLines(SEEDS_FILE)) {
@@ -190,7 +190,7 @@ final class MutantRunner {
         return seeds;
     }
 
-    /** Writes down the seeds that found them, beside those of other bugs that are on the list still. */
+    /** Records the seeds that caught these mutants, and keeps the seeds of the other mutants in the catalog. */
     static void recordSeeds(List<Result> results) throws IOException {
         TreeMap<String, Long> seeds = recordedSeeds();
         seeds.keySet().retainAll(all().stream().map(Mutant::description).toList());
@@ -206,7 +206,7 @@ final class MutantRunner {
         Files.write(SEEDS_FILE, lines);
     }
 
-    /** The source with the bug in it. */
+    /** The source file with the mutant applied. */
     static String mutatedSource(Mutant mutant) throws IOException {
         String source = Files.readString(ROOT.resolve(mutant.file()));
         for (int i = 0; i < mutant.edits().size(); i += 2) {
@@ -270,7 +270,7 @@ final class MutantRunner {
         return bytes;
     }
 
-    /** Loads cores and simulator anew, the changed classes instead of the real ones. */
+    /** Reloads the cores and the simulator, with the mutated classes in place of the real ones. */
     private static final class MutantClassLoader extends ClassLoader {
         private final TreeMap<String, byte[]> mutatedClasses;
 
@@ -307,8 +307,9 @@ final class MutantRunner {
     }
 
     /**
-     * Searches for a seed that catches each mutant, and records it. Arguments select the mutants whose story contains one of them.
-     * {@code --recorded} instead runs each mutant that has a recorded seed with that seed only, and exits with 1 if one survives.
+     * Searches for a seed that catches each mutant, and records it. Arguments select the mutants whose description
+     * contains one of them. {@code --recorded} instead runs each mutant that has a recorded seed with that seed only,
+     * and exits with 1 if one survives.
      */
     public static void main(String[] arguments) throws IOException, InterruptedException {
         if (List.of(arguments).equals(List.of("--recorded"))) {

@@ -6,7 +6,7 @@ import java.io.IOException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The simulator finds the planted bugs but the rarest. Takes minutes, so it runs with the tests on real servers. */
+/** The simulator catches all but the rarest mutants. This takes minutes, so it runs with the system tests. */
 @Tag("servers")
 class MutantsIT {
 
@@ -15,7 +15,7 @@ class MutantsIT {
         assertThat(MutantRunner.search(MutantRunner.defaults()))
                 .allSatisfy(result -> assertThat(result.invariant())
                         .as(
-                                "what '%s' broke within %s seeds",
+                                "the invariant that '%s' violated within %s seeds",
                                 result.mutant().description(), result.mutant().seeds())
                         .isNotNull());
     }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** Two thousand histories full of faults in every build; a failure prints the seed and the command that repeats it. */
+/** Runs the simulator with random faults. A failure prints the seed and the command that reproduces it. */
 class SeedsTest {
     /** The profile {@code thorough}, which the full test tier uses, asks for 2,000. */
     private static final int SEEDS = Integer.getInteger("seeds", 200);
@@ -12,7 +12,7 @@ class SeedsTest {
     @Test
     void everySeedKeepsInvariantsAndMakesProgress() throws InterruptedException {
         assertThat(SimulatorMain.runSeeds(1, 1, SEEDS, 0, System.out))
-                .as("every one of %s seeds is clean", SEEDS)
+                .as("all %s seeds pass", SEEDS)
                 .isTrue();
     }
 

@@ -12,12 +12,12 @@ import org.haarbiter.master.core.state.Policy;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The arbiter's death is not the database's death: many histories in which all masters end, and nothing else goes wrong. */
+/** Losing all masters must not cause a database outage. Runs many seeds in which that is the only fault. */
 class WithoutMastersTest {
     private static final long SECOND = 1_000_000_000L;
     private static final long OUTAGE_NANOS = 10 * SECOND;
 
-    /** Longer than any hiccup of the simulated network, and far shorter than a lease. */
+    /** Longer than any delay of the simulated network, and far shorter than a lease. */
     private static final long MAX_WRITE_GAP_NANOS = SECOND / 2;
 
     @ParameterizedTest
@@ -106,7 +106,7 @@ class WithoutMastersTest {
             }
             assertThat(world.eventQueue.now())
                     .as(
-                            "settles: %s",
+                            "converges: %s",
                             world.invariants.unhealthyReason(group, world.eventQueue.now() - MAX_WRITE_GAP_NANOS))
                     .isLessThan(deadline);
         }

@@ -28,7 +28,7 @@ class LayersTest {
         }
     }
 
-    /** Time, chance and order are arguments of a core; it does nothing but compute. */
+    /** A core only computes: time, randomness and ordering are its inputs. */
     @ArchTest
     static final ArchRule CORES_DEPEND_ONLY_ON_THE_MODEL = classes()
             .that()
@@ -37,13 +37,13 @@ class LayersTest {
             .onlyDependOnClassesThat()
             .resideInAnyPackage(
                     "java.lang..",
-                    "java.time", // to say a time that is given, never to ask for it; see below
+                    "java.time", // for formatting a given time, never for reading the clock; see below
                     "java.util",
                     "java.util.function..",
                     "java.util.regex",
                     "java.util.stream..",
                     "org.jspecify..",
-                    "org.pcollections", // sorted maps that share what they have in common
+                    "org.pcollections", // persistent sorted maps
                     "org.haarbiter.common.model..",
                     "org.haarbiter.common.api", // commands and their arguments, which are plain records
                     "org.haarbiter.agent.engine",

@@ -54,7 +54,7 @@ class EndpointsTest {
         assertThat(arbiter.errors).isEmpty();
     }
 
-    /** Each has an address of its own, and all the same port. */
+    /** Each endpoint has its own address; all use the same port. */
     private static String address(String endpoint) {
         return "127.78.3." + (endpoint.charAt(0) - 'a' + 1);
     }
@@ -104,7 +104,7 @@ class EndpointsTest {
 
     private void awaitServed(List<String> masters, String... endpoints) {
         arbiter.await(
-                "clients to be sent to " + List.of(endpoints) + " by the log of each of " + masters,
+                "DNS to resolve to " + List.of(endpoints) + " by the log of each of " + masters,
                 () -> masters.stream()
                         .allMatch(master -> shopGroup(master).served().equals(new TreeSet<>(List.of(endpoints)))));
     }
@@ -153,7 +153,7 @@ class EndpointsTest {
         arbiter.stopMaster("m2");
         arbiter.stopMaster("m3");
         kill("a");
-        arbiter.await("m1 not to lead any more", () -> arbiter.currentLeader() == null);
+        arbiter.await("m1 to lose its leadership", () -> arbiter.currentLeader() == null);
         assertThat(shopGroup("m1").served()).contains("a");
         arbiter.startMaster("m2");
         awaitServed(List.of("m1", "m2"), "b", "c");

@@ -31,17 +31,17 @@ import org.haarbiter.common.tls.TlsContext;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Whoever reaches the leader's ports and floods them, for some seconds and on loopback, costs no primary its permission. */
+/** Flooding the leader's ports (on loopback, for a few seconds) must not cost any primary its lease. */
 class FloodTest {
     private static final int LEASE_MILLIS = 6_000;
     private static final Timing TIMING = new Timing(100, 2_000, LEASE_MILLIS, 500, 10, 250, 1_500, 2, 1_000);
-    /** Longer than a lease: a permission that isn't renewed meanwhile is over. */
+    /** Longer than a lease, so that a lease that is not renewed expires. */
     private static final long FLOOD_NANOS = TimeUnit.SECONDS.toNanos(8);
 
     private static final int OPEN_CONNECTIONS = 40;
-    /** Between two greetings at one port: some hundred a second, and the machine has time for others. */
+    /** Limits each port to several hundred handshakes per second, which leaves CPU time for the cluster. */
     private static final long HANDSHAKE_INTERVAL_NANOS = 1_000_000;
-    /** 1,000 at once and 200 a second, for ten seconds. A slow machine doesn't ask so often. */
+    /** A burst of 1,000 plus 200 per second for ten seconds. A slow machine sends fewer requests. */
     private static final int MAX_RESPONSES = 3_000;
 
     private interface Attack {
@@ -103,7 +103,7 @@ class FloodTest {
         }
     }
 
-    /** From eight addresses without a certificate, at the ports of all masters. */
+    /** Floods every master's ports from eight addresses, without a certificate. */
     @Test
     void handshakeFloodDoesNotBlockFailover(@TempDir Path directory) throws Exception {
         ExecutorService flood = Executors.newCachedThreadPool();
@@ -122,7 +122,7 @@ class FloodTest {
                 flood.execute(() -> floodHandshakes(ports.raft(), clientHello, handshakes));
             }
             long start = System.nanoTime();
-            arbiter.await("the flood is on", () -> handshakes.get() > 1_000);
+            arbiter.await("the flood to start", () -> handshakes.get() > 1_000);
             long perSecond = handshakes.get() * 1_000_000_000L / (System.nanoTime() - start);
             arbiter.server(primary).kill();
             long killedAt = System.nanoTime();
@@ -138,7 +138,7 @@ class FloodTest {
         }
     }
 
-    /** What a client with TLS says first; it can be said again by anybody, and as often as he likes. */
+    /** A TLS ClientHello, which an attacker can replay any number of times. */
     private static byte[] clientHello(TlsContext tls) throws IOException {
         SSLEngine engine = tls.clientContext().createSSLEngine();
         engine.setUseClientMode(true);
@@ -147,7 +147,7 @@ class FloodTest {
         return Arrays.copyOf(out.array(), out.position());
     }
 
-    /** Until it is interrupted; keeps some connections open, so that each is answered. */
+    /** Runs until interrupted. Keeps some connections open, so that the server processes each handshake. */
     private static void floodHandshakes(HostPort port, byte[] clientHello, AtomicInteger handshakes) {
         ArrayDeque<Socket> sockets = new ArrayDeque<>();
         for (int i = 0; !Thread.currentThread().isInterrupted(); i++) {
@@ -159,7 +159,7 @@ class FloodTest {
                 socket.connect(new InetSocketAddress(port.host(), port.port()), 1_000);
                 socket.getOutputStream().write(clientHello);
             } catch (IOException e) {
-                // Turned away, or nobody has time for it: the next one comes.
+                // Rejected or timed out; continue with the next connection.
                 Thread.onSpinWait();
             }
             handshakes.incrementAndGet();
@@ -181,7 +181,7 @@ class FloodTest {
         }
     }
 
-    /** Writes until the end; the longest time from one acknowledged write to the next, in ns. */
+    /** Writes until the deadline, and returns the longest gap between acknowledged writes in nanoseconds. */
     private static long longestWriteGap(MemoryServer server, long deadline) throws InterruptedException {
         long last = System.nanoTime();
         long maxGapNanos = 0;
@@ -200,7 +200,7 @@ class FloodTest {
             try {
                 attack.run(port);
             } catch (IOException e) {
-                // Turned away, which is what is expected here: the next one comes at once.
+                // Rejected, as expected; reconnect immediately.
                 Thread.onSpinWait();
             }
         }
@@ -232,7 +232,7 @@ class FloodTest {
         }
     }
 
-    /** The same thing as fast as it is taken, without a look at the answers. */
+    /** Sends the payload repeatedly, as fast as the server accepts it, without reading responses. */
     private static void floodWith(long deadline, HostPort port, byte[] payload) throws IOException {
         ByteArrayOutputStream batch = new ByteArrayOutputStream();
         for (int i = 0; i < 100; i++) {
@@ -254,7 +254,7 @@ class FloodTest {
         return out.toByteArray();
     }
 
-    /** Connections on which half a line comes, and no more. */
+    /** Opens connections that each send an incomplete line. */
     private static void holdConnections(long deadline, HostPort port) {
         List<Socket> sockets = new ArrayList<>();
         try {
@@ -267,7 +267,7 @@ class FloodTest {
                 LockSupport.parkNanos(100_000_000);
             }
         } catch (IOException e) {
-            // Turned away: those that are open stay.
+            // Rejected; the existing connections stay open.
             Thread.onSpinWait();
         } finally {
             closeAll(sockets);

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real executables beside switches; masters, Raft and agents are real, too, servers and DNS in memory. */
+/** Runs real hook executables with real masters, Raft and agents. Servers and DNS are in memory. */
 class HooksTest {
     private static final String PRINT_ENVIRONMENT = "env | grep -E '^(HA|ORC)_' | sort";
 
@@ -85,12 +85,12 @@ class HooksTest {
         arbiter.await("the veto", () -> eventMessages("preparation-aborted").size() == 1);
         assertThat(eventMessages("preparation-aborted").get(0))
                 .contains("a stays primary", "vetoed", "exited with code 3", "the backup runs");
-        arbiter.await("the hook after it", () -> lines("after.txt").contains("HA_OUTCOME=aborted"));
+        arbiter.await("the post-switch hook", () -> lines("after.txt").contains("HA_OUTCOME=aborted"));
         Files.delete(directory.resolve("no"));
         Files.delete(directory.resolve("after.txt"));
         promote("c");
         assertThat(arbiter.awaitPrimary("a")).isEqualTo("c");
-        arbiter.await("the hook after it", () -> !lines("after.txt").isEmpty());
+        arbiter.await("the post-switch hook", () -> !lines("after.txt").isEmpty());
         assertThat(lines("before.txt"))
                 .contains(
                         "HA_HOOK=before",
@@ -137,7 +137,7 @@ class HooksTest {
                 true,
                 0));
         arbiter.server("a").kill();
-        arbiter.await("the hook to begin", () -> lines("runs.txt").size() == 1);
+        arbiter.await("the hook to start", () -> lines("runs.txt").size() == 1);
         arbiter.stopMaster(arbiter.awaitLeader());
         arbiter.await("the next leader to run it", () -> lines("runs.txt").size() == 2);
         assertThat(lines("runs.txt")).containsOnly("completed 2");

@@ -22,11 +22,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Who has one agent's key says what he likes of its member. Each of these once stopped every master, or all agents: the groups of others
- * must not notice.
+ * An attacker with one agent's key can report anything about that member. No such report may affect the masters or
+ * other groups.
  */
 class HostileAgentTest {
-    /** More than a master takes of one sender without a pause. */
+    /** More than a master accepts from one sender in a burst. */
     private static final int BURST_SIZE = 60;
 
     @Test
@@ -44,20 +44,20 @@ class HostileAgentTest {
             for (int i = 0; System.nanoTime() < deadline; i++) {
                 writes += server.write("hostile-" + i, 200) ? 1 : 0;
             }
-            assertThat(writes).as("acknowledged meanwhile").isGreaterThan(100);
+            assertThat(writes).as("writes acknowledged during the attack").isGreaterThan(100);
             assertThat(arbiter.errors).isEmpty();
             assertThat(arbiter.group().epoch()).as("no switch happened").isEqualTo(epoch);
         }
     }
 
     private static void sendMaliciousReports(HostPort port) {
-        // Of another engine than its group: nobody can compare that.
+        // A position of another engine, which cannot be compared with the group's.
         send(
                 port,
                 report().setPositionKind(PositionKindMessage.POSITION_MARIADB_GTID)
                         .setReceived("0-1-5"),
                 1);
-        // As many nodes as fit into a frame, each a new one, with long positions.
+        // As many new nodes as fit into a frame, each with a long position.
         send(port, oversizedReport(), 3);
         send(
                 port,
@@ -104,7 +104,7 @@ class HostileAgentTest {
             socket.setSoTimeout(200);
             int unused = socket.getInputStream().read();
         } catch (IOException e) {
-            // Turned away, or not answered, which is as good.
+            // A rejection and a missing response are equally acceptable.
             assertThat(e).isNotNull();
         }
     }

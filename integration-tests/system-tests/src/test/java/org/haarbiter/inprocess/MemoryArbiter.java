@@ -45,14 +45,17 @@ import org.haarbiter.master.raft.RaftStartException;
 import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
-/** A whole arbiter in this JVM: real masters, agents, Raft and links on loopback; servers and DNS in memory. */
+/**
+ * An arbiter cluster in this JVM, with real masters, agents, Raft and loopback connections. Servers and DNS are in
+ * memory.
+ */
 final class MemoryArbiter implements AutoCloseable {
-    /** Agents listen at one port, and tests run in several processes at a time. */
+    /** Agents all use the same port, so each test process needs its own addresses. */
     private static final String NETWORK = "127.9." + Integer.getInteger("fork", 1) + ".";
 
     static final String GROUP = "orders";
 
-    /** For a busy machine, where what happens is tested, and not how fast. */
+    /** Long timeouts for a busy machine, for tests of behaviour rather than speed. */
     static final Timing RELAXED_TIMING = new Timing(100, 2_000, 10_000, 500, 10, 250, 1_500, 2, 1_000);
 
     private static final long TIMEOUT_MILLIS = 60_000;
@@ -68,11 +71,11 @@ final class MemoryArbiter implements AutoCloseable {
     private final TreeMap<String, AgentNode> agents = new TreeMap<>();
     private final TreeMap<String, CollectorRegistry> registries = new TreeMap<>();
 
-    /** What masters run beside switches that are started from now on. */
+    /** The hooks of masters that are started later. */
     @Nullable
     HookSettings hooks;
 
-    /** Whose certificates masters and agents have that are started from now on; null for plain connections. */
+    /** The CA for masters and agents that are started later; null disables TLS. */
     @Nullable
     TestCa ca;
 
@@ -164,7 +167,7 @@ final class MemoryArbiter implements AutoCloseable {
         }
     }
 
-    /** The first server is the one that the others are told to follow. */
+    /** The first server is the source of the others. */
     void startAgents(String... names) throws IOException {
         MemoryServer primary = null;
         for (String name : names) {
@@ -230,7 +233,7 @@ final class MemoryArbiter implements AutoCloseable {
         return leader.get();
     }
 
-    /** The master that leads now; null while there is none. */
+    /** The current leader, or null if there is none. */
     @Nullable
     String currentLeader() {
         for (Map.Entry<String, MasterNode> master : masters.entrySet()) {
@@ -241,7 +244,7 @@ final class MemoryArbiter implements AutoCloseable {
         return null;
     }
 
-    /** What is refused while the group comes to rest, or has no leader, is asked for again, as a person would. */
+    /** Submits the command, and retries while the group is not steady or there is no leader. */
     void command(AdminCommand command) {
         await("to be accepted: " + command, () -> trySubmit(command));
     }
@@ -256,7 +259,7 @@ final class MemoryArbiter implements AutoCloseable {
                 != null;
     }
 
-    /** The group as some master has it. */
+    /** The group's state on any master. */
     @Nullable
     Group group() {
         for (MasterNode master : masters.values()) {
@@ -291,7 +294,7 @@ final class MemoryArbiter implements AutoCloseable {
         return found;
     }
 
-    /** The metric of the group's problems with this code and severity on a master; 0 if there is no such series. */
+    /** The value of a master's problem metric for this code and severity; 0 if there is no such series. */
     double problemCount(String master, ProblemCode code, String severity) {
         CollectorRegistry registry = registries.get(master);
         Double count = registry == null
@@ -302,7 +305,7 @@ final class MemoryArbiter implements AutoCloseable {
         return count == null ? 0 : count;
     }
 
-    /** How often a port of a master refused something since it was started last. */
+    /** The number of rejections on a master's port since the master last started. */
     double rejectedCount(String master, String port, String reason) {
         CollectorRegistry registry = registries.get(master);
         Double count = registry == null
@@ -327,7 +330,7 @@ final class MemoryArbiter implements AutoCloseable {
         }
     }
 
-    /** Where the server of a member listens, from 1. */
+    /** The address of a member's server; members are numbered from 1. */
     static String host(int member) {
         return NETWORK + member;
     }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Real masters, Raft, links and agents; servers and DNS in memory. */
+/** Uses real masters, Raft, connections and agents. Servers and DNS are in memory. */
 class MemoryArbiterTest {
     @TempDir
     Path directory;
@@ -142,7 +142,7 @@ class MemoryArbiterTest {
         List<String> written = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             String payload = name + "-" + i;
-            // The server may still be on its way to open, or its replicas to follow: a client tries again.
+            // Retry as a client would, because the server may not be writable yet or its replicas may not be connected.
             for (int attempt = 0; !server.write(payload, 200); attempt++) {
                 payload = name + "-" + i + "-again-" + attempt;
                 assertThat(attempt).as("attempts to write to %s", name).isLessThan(150);

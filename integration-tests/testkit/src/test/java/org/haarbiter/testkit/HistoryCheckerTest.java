@@ -72,7 +72,7 @@ class HistoryCheckerTest {
 
     @Test
     void secondWriterIsDetectedAcrossClients() {
-        // The client of the first writer stays with A, that of the second goes over to B.
+        // The first client stays on A, and the second moves to B.
         CheckResult result = checkWrites(List.of(A, B), ack(1, A, 0, 1), ack(101, B, 5, 6), ack(2, A, 7, 8));
 
         assertThat(result.splitBrainWrites()).hasSize(1);
@@ -177,7 +177,7 @@ class HistoryCheckerTest {
 
     @Test
     void lossWindowIsMeasuredFromLastAckOfServer() {
-        // B's 4 was acknowledged in between: A's 5 is another turn.
+        // B acknowledged 4 in between, so A's 5 starts a new writer period.
         CheckResult result = HistoryChecker.check(
                 List.of(A, B, A),
                 List.of(ack(1, A, 0, 1), ack(2, A, 2, 3), ack(3, A, 6, 8), ack(4, B, 9, 10), ack(5, A, 20, 21)),

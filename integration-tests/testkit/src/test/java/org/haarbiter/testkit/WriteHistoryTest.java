@@ -86,7 +86,7 @@ class WriteHistoryTest {
 
     @Test
     void inFlightAckProvesNoSecondWriter() {
-        // Sent at 19.7, before the new server's first acknowledgement at 20, read at 20.2.
+        // Sent at 19.7, before the new server's first acknowledgement at 20, and acknowledged at 20.2.
         WriteHistory history = new WriteHistory(List.of(ack(1, OLD, 0, 10), ack(2, NEW, 0, 20), ack(3, OLD, 0, 20.2)));
 
         assertThat(history.twoWritersMillis()).isCloseTo(0.2, within(1e-6));

@@ -33,14 +33,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** What the service answers without any shard: its one group has a server that takes connections, and never says a word. */
+/** Tests the service without a working shard: its only server accepts connections but never responds. */
 class MemberServerTest {
     private static final int GRACE_MILLIS = 2_500;
 
     /** More than three times as many as the service has threads. */
     private static final int REQUESTS = 1_000;
 
-    /** A machine that stands still for a second or two spoils one. */
+    /** A machine pause of a second or two can spoil one attempt. */
     private static final int ATTEMPTS = 5;
 
     @TempDir
@@ -107,12 +107,12 @@ class MemberServerTest {
         assertBadRequest(
                 "platform: 'WeChat'", "PUT", "/members/7/accounts/WeChat/anna", "Idempotency-Key", "long-enough");
         assertBadRequest("account: 'an na'", "GET", "/accounts/wechat/an%20na");
-        // Latin-1: two such names would become one.
+        // Latin-1: two different names would decode to the same string.
         assertBadRequest("(must be UTF-8", "GET", "/accounts/wechat/Andr%E9");
         assertBadRequest("?platform=", "GET", "/members?platform=");
     }
 
-    /** A verdict over an empty ledger would be true whatever has happened. */
+    /** An empty ledger would pass the check regardless of what happened. */
     @Test
     void failedLoadKeepsLedgerAndInvalidLedgerIsRejected() throws IOException {
         String ledger =
@@ -131,7 +131,7 @@ class MemberServerTest {
                 .isEqualTo(CommandLine.ExitCode.USAGE);
     }
 
-    /** The limits kept each path, and 800 of these took the service's heap. */
+    /** The rate limiter stores each path, so 800 of these would exhaust the heap. */
     @Test
     void rejectsOversizedRequest() {
         assertThatThrownBy(() -> send("GET", "/members/" + "7".repeat(300_000)).join())
@@ -139,11 +139,11 @@ class MemberServerTest {
         assertBadRequest("member: '777", "GET", "/members/" + "7".repeat(5_000));
     }
 
-    /** A web page that lets its own name lead here would otherwise read members' accounts. */
+    /** With DNS rebinding, a malicious page could otherwise read members' accounts. */
     @Test
     void rejectsUnknownHostHeader() throws IOException {
         URI service = URI.create(url);
-        // Java's HTTP client lets nobody choose this header.
+        // Java's HTTP client does not allow setting this header.
         try (Socket socket = new Socket(service.getHost(), service.getPort())) {
             socket.getOutputStream()
                     .write("GET /metrics HTTP/1.1\r\nHost: page.example\r\nConnection: close\r\n\r\n"
@@ -153,7 +153,7 @@ class MemberServerTest {
         }
     }
 
-    /** {@code MemberShardsIT} sees that the clients of other groups aren't slower for it. */
+    /** {@code MemberShardsIT} verifies that this does not slow down other groups. */
     @Test
     void unresponsiveGroupYieldsRetryAfter() {
         List<CompletableFuture<HttpResponse<String>>> futures = new ArrayList<>();
@@ -166,8 +166,8 @@ class MemberServerTest {
             assertThat(response.headers().firstValue("Retry-After")).contains("1");
             assertThat(response.body()).contains("group a is unavailable");
         }
-        // By now it has been away for longer than anybody waits: each client hears that at once, also if it is the only
-        // one.
+        // The group has now been down for longer than the request timeout, so every request fails fast, even without
+        // concurrency.
         List<Duration> durations = new ArrayList<>();
         for (int i = 0; i < ATTEMPTS; i++) {
             long startNanos = System.nanoTime();

@@ -19,13 +19,13 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /**
- * All interleavings of requests for one account, each of which may die at each step, with somebody who settles. The real {@link Bindings} runs:
- * each request is played again from its beginning with the answers that it had, then makes one step more.
+ * Explores all interleavings of requests for one account and a recovery process, each of which may crash at any step.
+ * It runs the real {@link Bindings}: each request is replayed with its recorded results and then takes one more step.
  */
 class BindingsTest {
     private static final Account ACCOUNT = new Account("wechat", "anna");
 
-    /** What the shards hold of the account. */
+    /** The account's state on the shards. */
     private record ShardState(
             @Nullable Owner owner,
             Map<Long, String> bound,
@@ -54,7 +54,7 @@ class BindingsTest {
         }
     }
 
-    /** One request, or one who settles: what it was answered so far, and its end. */
+    /** One request or recovery process: its results so far, and its outcome. */
     private record Progress(
             List<Object> responses, @Nullable Object result) {}
 
@@ -64,12 +64,12 @@ class BindingsTest {
         Object run(Bindings bindings) throws ShardException;
     }
 
-    /** Has done its one step. */
+    /** Thrown after the single new step. */
     private static final class YieldException extends RuntimeException {
         private static final long serialVersionUID = 1;
     }
 
-    /** Each member has a shard of his own, which knows nothing of the tokens in others. */
+    /** Each member is on its own shard, so tokens are scoped to the member. */
     private static String tokenKey(long member, String token) {
         return member + ":" + token;
     }
@@ -80,7 +80,7 @@ class BindingsTest {
 
     private static final Object NO_OWNER = "no owner";
 
-    /** Answers what is known, takes one step on the shards, and ends the run there. */
+    /** Replays the recorded results, performs one new step on the shards, and then aborts the run. */
     private static final class SingleStepShards implements Bindings.Steps {
         private final List<Object> recorded;
         private ShardState shards;
@@ -224,7 +224,7 @@ class BindingsTest {
         try {
             result = request.run(newBindings(steps));
         } catch (YieldException e) {
-            // It has more to do.
+            // The request has more steps.
         }
         List<Object> responses = new ArrayList<>(before.responses());
         if (steps.newResponse != null) {
@@ -235,7 +235,9 @@ class BindingsTest {
         return new State(steps.shards, List.copyOf(requests));
     }
 
-    /** What is left when everybody has died and the service has ended what they had begun: only that which it would look at. */
+    /**
+     * The state after all requests have crashed and the service has completed the pending operations that it can find.
+     */
     private static ShardState settleAll(ShardState shards) throws ShardException {
         ShardState current = shards;
         if (current.owner() != null && !current.owner().settled()) {
@@ -274,7 +276,7 @@ class BindingsTest {
                             finalState.owner() == null
                                     ? Set.of()
                                     : Set.of(finalState.owner().member()))
-                    .as("its owner and its binding, once all have died, %s", state)
+                    .as("owner and binding agree after all requests crash, %s", state)
                     .isEqualTo(finalState.bound().keySet());
             for (int i = 0; i < requests.size(); i++) {
                 if (state.requests().get(i).result() == null) {
@@ -305,13 +307,13 @@ class BindingsTest {
                 bindings -> bindings.bind(2, ACCOUNT, "b"),
                 BindingsTest::settle));
         assertThat(states).isGreaterThan(200);
-        // Somebody takes it away meanwhile, and asks again.
+        // Another client unbinds the account concurrently, and retries.
         explore(List.of(
                 bindings -> bindings.bind(1, ACCOUNT, "a"),
                 bindings -> bindings.unbind(1, ACCOUNT, "x"),
                 bindings -> List.of(bindings.unbind(1, ACCOUNT, "y"), bindings.bind(1, ACCOUNT, "b")),
                 BindingsTest::settle));
-        // The client asks again with the same token while its first call is still under way.
+        // The client retries with the same token while its first request is still running.
         explore(List.of(
                 bindings -> bindings.bind(1, ACCOUNT, "a"),
                 bindings -> bindings.bind(1, ACCOUNT, "a"),
@@ -319,7 +321,7 @@ class BindingsTest {
                 BindingsTest::settle));
     }
 
-    /** As by a client that never had the first answer, while somebody has bound the account again. */
+    /** A client retries after a lost response, while another client has bound the account again. */
     @Test
     void repeatedUnbindKeepsNewerBinding() throws Exception {
         ShardState shards = ShardState.EMPTY;

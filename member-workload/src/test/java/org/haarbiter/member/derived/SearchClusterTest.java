@@ -14,7 +14,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.settings.MemberSettings;
 import org.junit.jupiter.api.Test;
 
-/** What a cluster's refusals mean. A feed goes on behind a document that is left out, and says that the cluster has it. */
+/** Tests how rejections are classified. The consumer continues past a skipped document and reports it as delivered. */
 class SearchClusterTest {
     private static void put(int status, String response) throws IOException, DerivedStoreException {
         HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);

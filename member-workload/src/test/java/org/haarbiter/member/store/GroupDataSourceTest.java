@@ -26,7 +26,7 @@ import org.xbill.DNS.Section;
 class GroupDataSourceTest {
     private volatile String resolvedAddress = "127.0.0.1";
 
-    /** Answers each question with where the name leads now. */
+    /** Responds to each query with the name's current address. */
     private void serveDns(DatagramSocket socket) {
         try {
             while (true) {
@@ -48,7 +48,7 @@ class GroupDataSourceTest {
         }
     }
 
-    /** The name leads elsewhere as soon as a client is connected, which gets no answer. */
+    /** Changes the DNS record as soon as a client has connected. The client gets no response. */
     private Socket moveOnceConnected(ServerSocket hungServer) {
         try {
             Socket client = hungServer.accept();
@@ -59,7 +59,7 @@ class GroupDataSourceTest {
         }
     }
 
-    /** As when a primary hangs, and the arbiter promotes another server while the service connects. */
+    /** Models a hung primary that the arbiter replaces while the service is connecting. */
     @Test
     void abortsConnectToHungServerWhenDnsChanges() throws Exception {
         InetAddress loopback = InetAddress.getLoopbackAddress();

@@ -12,7 +12,7 @@ import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.MemberDocument;
 import org.junit.jupiter.api.Test;
 
-/** A queue and a copy in memory, to which happens what seldom happens to real ones. */
+/** Injects rare failures into an in-memory queue and derived store. */
 class StreamConsumerTest {
     private static final String PARTITION = "members-0";
 
@@ -82,7 +82,7 @@ class StreamConsumerTest {
 
         @Override
         public void close() {
-            // Nothing is open.
+            // There is nothing to close.
         }
     }
 

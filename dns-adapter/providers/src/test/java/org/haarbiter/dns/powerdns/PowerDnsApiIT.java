@@ -165,7 +165,7 @@ class PowerDnsApiIT extends DnsProviderContract {
         }
     }
 
-    /** The API can't hold it off, so it must be seen, and the next update must put it right. */
+    /** The API has no compare-and-set, so verification must detect the overwrite and the next update must repair it. */
     @Test
     void nextUpdateRepairsOverwriteByLateRequest() throws IOException {
         assertPublishes(first, desired(5, "10.0.0.5"));
@@ -179,11 +179,11 @@ class PowerDnsApiIT extends DnsProviderContract {
         } finally {
             DnsServers.signal(servers.primaryProcess(), "CONT");
         }
-        // With SQLite the two may lock each other out.
+        // With SQLite, concurrent updates can fail on the database lock.
         DnsServers.await(
                 "the update",
                 () -> first.publish(desired(7, "10.0.0.7"), TIMEOUT).result() == Result.PUBLISHED);
-        DnsServers.await("the end of the late one", () -> !latePublisher.isAlive());
+        DnsServers.await("the late update to finish", () -> !latePublisher.isAlive());
         if (first.readBack(desired(7, "10.0.0.7"), TIMEOUT).get(0).state() != State.MATCHES) {
             assertPublishes(first, desired(7, "10.0.0.7"));
         }

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What is asked of the API, and what its answers become. */
+/** Tests the requests sent to the PowerDNS API and the handling of its responses. */
 class PowerDnsApiProviderTest {
 
     private static final HostPort CLOSED_PORT = new HostPort("127.0.0.1", 9);
@@ -52,9 +52,8 @@ class PowerDnsApiProviderTest {
     private final List<String> requests = new CopyOnWriteArrayList<>();
     private @Nullable HttpServer server;
 
-    /** What the API answers. */
     interface FakeApi {
-        /** Status and body. */
+        /** Returns the HTTP status and the body. */
         String[] respond(String method, String path, String body);
     }
 

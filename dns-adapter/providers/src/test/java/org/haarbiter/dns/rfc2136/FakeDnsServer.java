@@ -23,17 +23,16 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
-/** A server that answers by UDP and TCP as a test tells it: forged, late, cut, garbage, or not at all. */
+/** A scripted UDP and TCP server whose responses can be forged, late, truncated, malformed or missing. */
 final class FakeDnsServer implements AutoCloseable {
 
-    /** What came in. */
     @SuppressWarnings("ArrayRecordComponent") // never compared
     record Request(Message message, byte[] wire, boolean tcp) {
         boolean isUpdate() {
             return message.getHeader().getOpcode() == Opcode.UPDATE;
         }
 
-        /** Part of a check or of the warming-up, which tests don't count. */
+        /** Whether the request belongs to a health check or the warm-up, which tests ignore. */
         boolean isProbe() {
             if (message.getQuestion().getName().toString().contains("warm-up")) {
                 return true;
@@ -47,15 +46,15 @@ final class FakeDnsServer implements AutoCloseable {
         }
     }
 
-    /** What the server bears. */
+    /** The server's TCP behaviour. */
     static final class TcpOptions {
-        /** After so many it closes the connection. */
+        /** The server closes the connection after this many messages. */
         int maxMessagesPerConnection = Integer.MAX_VALUE;
 
-        /** Nobody listens there. */
+        /** The TCP port is closed. */
         boolean tcpDisabled;
 
-        /** Connections are made, and nothing comes of them. */
+        /** Connections are accepted but get no response. */
         boolean tcpUnresponsive;
     }
 
@@ -83,7 +82,7 @@ final class FakeDnsServer implements AutoCloseable {
             try {
                 udpSocket = new DatagramSocket(new InetSocketAddress(loopback, tcpSocket.getLocalPort()));
             } catch (BindException e) {
-                bindFailure = e; // that number is in use for UDP: draw another
+                bindFailure = e; // the port is taken for UDP; try another
                 tcpSocket.close();
             }
         }
@@ -100,7 +99,7 @@ final class FakeDnsServer implements AutoCloseable {
         }
     }
 
-    /** How many came in by TCP. */
+    /** The number of accepted TCP connections. */
     int connections() {
         return connections.get();
     }
@@ -109,14 +108,14 @@ final class FakeDnsServer implements AutoCloseable {
         return new HostPort("127.0.0.1", udp.getLocalPort());
     }
 
-    /** The updates that came in, in their order. */
+    /** The received updates, in order. */
     List<Request> updates() {
         return requests.stream()
                 .filter(request -> request.isUpdate() && !request.isProbe())
                 .toList();
     }
 
-    /** The queries that came in, in their order, without those of the warming-up. */
+    /** The received queries, in order, excluding the warm-up. */
     List<Request> queries() {
         return requests.stream()
                 .filter(request -> !request.isUpdate()
@@ -175,7 +174,7 @@ final class FakeDnsServer implements AutoCloseable {
                                     out.writeShort(reply.length);
                                     out.write(reply);
                                 }
-                                lengthHighByte = in.read(); // the end where the client closes
+                                lengthHighByte = in.read(); // the client closed the connection
                             }
                         } catch (SocketException clientTimedOut) {
                             // A client that times out closes its connection before the reply; its outcome shows that.
@@ -191,7 +190,7 @@ final class FakeDnsServer implements AutoCloseable {
         return handler.apply(request);
     }
 
-    /** Ends it, and fails where the server itself failed. */
+    /** Stops the server, and fails the test if the server itself failed. */
     @Override
     public void close() throws IOException {
         udp.close();

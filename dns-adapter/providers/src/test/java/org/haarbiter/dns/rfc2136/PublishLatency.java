@@ -67,7 +67,7 @@ final class PublishLatency {
         };
     }
 
-    /** 500 groups with two names each, whose epochs are remembered, as in a leader that has led for a while. */
+    /** 500 groups with two names each and cached epochs, as on a long-running leader. */
     private static void measureBatch(DnsServers servers) {
         try (Rfc2136Provider provider = provider(servers)) {
             long[] acceptedNanos = new long[BATCH_ROUNDS];
@@ -135,7 +135,7 @@ final class PublishLatency {
     private static void measureFirstUpdate(DnsServers servers, boolean skipWarmUp) {
         try (Rfc2136Provider provider = provider(servers)) {
             if (!skipWarmUp) {
-                DnsServers.await("the warming-up", provider::isWarm);
+                DnsServers.await("the warm-up", provider::isWarm);
             }
             System.out.printf("first update of the process: %.1f ms%n", publish(provider, desired("first", 1)) / 1e6);
             System.out.printf("second: %.1f ms%n", publish(provider, desired("first", 2)) / 1e6);
@@ -165,9 +165,9 @@ final class PublishLatency {
             }
             long[] uncachedNanos = new long[ROUNDS];
             for (int i = 0; i < ROUNDS; i++) {
-                // Each time written by the other one first, so that what is remembered is out of date.
+                // The other provider writes first each time, so the cached epoch is stale.
                 try (Rfc2136Provider fresh = provider(servers)) {
-                    DnsServers.await("the warming-up", fresh::isWarm);
+                    DnsServers.await("the warm-up", fresh::isWarm);
                     uncachedNanos[i] = publish(fresh, desired("orders", ROUNDS + i + 1));
                 }
             }

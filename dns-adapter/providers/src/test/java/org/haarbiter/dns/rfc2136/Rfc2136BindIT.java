@@ -74,7 +74,7 @@ class Rfc2136BindIT extends Rfc2136ServersContract {
         assertThat(epochTexts(epochName())).isEmpty();
     }
 
-    /** BIND refuses the whole message and doesn't say why, nor for which of them. */
+    /** BIND rejects the whole message without naming the reason or the offending record. */
     @Test
     void rejectedNameDoesNotBlockOtherGroups() {
         List<DesiredRecords> groups = new ArrayList<>();
@@ -94,7 +94,7 @@ class Rfc2136BindIT extends Rfc2136ServersContract {
 
     @Test
     void staleSecondaryIsReported() {
-        HostPort closedPort = new HostPort("127.0.0.1", 9); // discard: no DNS server there
+        HostPort closedPort = new HostPort("127.0.0.1", 9); // the discard port, where no DNS server listens
         try (Rfc2136Provider provider =
                 new Rfc2136Provider(settings(bind.primary(), bind.secondary(), bind.staleSecondary(), closedPort))) {
             DesiredRecords desired = desired(1, "10.0.0.1", "10.0.0.2");

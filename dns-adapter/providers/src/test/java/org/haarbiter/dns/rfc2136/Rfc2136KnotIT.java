@@ -36,7 +36,7 @@ class Rfc2136KnotIT extends Rfc2136ServersContract {
             case UNKNOWN_KEY ->
                 "does not know key k9\\. with hmac-sha256, or denies it access to zone db\\.test\\. \\(BADKEY\\)";
             case WRONG_SECRET -> "a different secret for key k1\\. \\(BADSIG\\)";
-            // Knot has one answer for a key that it doesn't know and one that no acl of the zone names.
+            // Knot returns the same error for an unknown key and for a key that is in no ACL of the zone.
             case UNAUTHORIZED_KEY ->
                 "or denies it access to zone db\\.test\\. \\(BADKEY\\).*Knot:.*action \\[update, query\\]";
             case ZONE_WITHOUT_UPDATES -> "or denies it access to zone closed\\.test\\.";

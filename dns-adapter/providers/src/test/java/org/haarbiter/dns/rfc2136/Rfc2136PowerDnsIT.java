@@ -33,7 +33,7 @@ class Rfc2136PowerDnsIT extends Rfc2136ServersContract {
     @Override
     protected String expectedMessage(Misconfiguration misconfiguration) {
         return switch (misconfiguration) {
-            // PowerDNS doesn't say what is wrong with a key, and answers queries and updates differently.
+            // PowerDNS does not report why a key is invalid, and responds differently to queries and updates.
             case UNKNOWN_KEY, WRONG_SECRET, CLOCK_TEN_MINUTES_BEHIND ->
                 "unsigned (NOTAUTH|REFUSED): check key name k[19]\\., its secret and algorithm \\(hmac-sha256\\), the clocks";
             case UNAUTHORIZED_KEY ->

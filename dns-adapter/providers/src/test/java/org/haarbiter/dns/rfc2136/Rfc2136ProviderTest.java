@@ -43,7 +43,7 @@ import org.xbill.DNS.TSIGRecord;
 import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
-/** What a hostile, broken or silent server can and can't do to an update. */
+/** Tests updates against a malicious, broken or unresponsive server. */
 class Rfc2136ProviderTest {
 
     private static final String SECRET = "c2VjcmV0IG9mIHRoZSB0ZXN0cyBvbmx5IQ==";
@@ -54,7 +54,7 @@ class Rfc2136ProviderTest {
     private static final DesiredRecords DESIRED = new DesiredRecords(
             "orders", 5, "_ha-epoch.orders", List.of(new AddressName("orders-rw", List.of("10.0.0.2"), 1)));
 
-    /** A zone of records, changed by tests, which answers queries properly. */
+    /** The records that the fake server serves. Tests modify them directly. */
     private final List<Record> zone = new ArrayList<>();
 
     private final TSIG key = key(SECRET);
@@ -109,7 +109,7 @@ class Rfc2136ProviderTest {
         return request.message().getTSIG() == null ? reply.toWire() : signed(reply, request, key);
     }
 
-    /** Takes over what an update adds, as a server would whose prerequisites hold. */
+    /** Applies the additions of an update as if its prerequisites were met. */
     private void apply(Request update) {
         synchronized (zone) {
             zone.clear();
@@ -439,7 +439,7 @@ class Rfc2136ProviderTest {
         }
     }
 
-    /** As where a leader that was replaced wakes up: of one group it doesn't know yet that another has switched it. */
+    /** Models a deposed leader that resumes without knowing that its successor has switched one group. */
     @Test
     void staleGroupDoesNotBlockOtherGroups() throws IOException {
         try (FakeDnsServer server = server(request -> {
@@ -473,17 +473,17 @@ class Rfc2136ProviderTest {
             assertThat(provider.publish(groups(400, 1), SHORT_TIMEOUT))
                     .extracting(PublishOutcome::result)
                     .containsOnly(Result.UNKNOWN);
-            // One as large would get no answer again.
+            // Another batch of the same size would time out again.
             assertThat(provider.publish(groups(400, 1), Duration.ofSeconds(60)))
                     .containsOnly(new PublishOutcome(Result.PUBLISHED, ""));
-            // and grows again
+            // The batch size then grows again.
             assertThat(provider.publish(groups(400, 2), SHORT_TIMEOUT))
                     .extracting(PublishOutcome::result)
                     .contains(Result.UNKNOWN);
         }
     }
 
-    /** A third of a large update's work on BIND; and what else stands there is deleted all the same. */
+    /** Deletions are a third of BIND's work in a large update. Unexpected records must still be deleted. */
     @Test
     void absentRecordSetsAreNotDeleted() throws IOException {
         setEpoch("4");
@@ -514,7 +514,7 @@ class Rfc2136ProviderTest {
                 .toList();
     }
 
-    /** Two groups that claim one name: as one message the second would delete what the first added. */
+    /** If two groups share a name in one message, the second deletes what the first added. */
     @Test
     void groupsSharingNameUseSeparateMessages() throws IOException {
         DesiredRecords other = new DesiredRecords(

@@ -25,11 +25,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** The contract on a real server with a secondary behind it, and everything that can go wrong with a key, a clock or a server. */
+/** The provider contract on a real primary and secondary, plus key, clock and server failures. */
 @Tag("servers")
 abstract class Rfc2136ServersContract extends DnsProviderContract {
 
-    /** What an operator may have got wrong. */
     enum Misconfiguration {
         UNKNOWN_KEY,
         WRONG_SECRET,
@@ -45,7 +44,7 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
 
     protected abstract DnsServers servers();
 
-    /** A regular expression of what the operator is told on this server. */
+    /** A regular expression for the error message that this server causes. */
     protected abstract String expectedMessage(Misconfiguration misconfiguration);
 
     @BeforeEach
@@ -124,7 +123,7 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
         }
     }
 
-    /** The server sleeps while an update is sent, a newer leader writes, and the old update then arrives. */
+    /** The server is suspended while an update is sent. A newer leader writes, and then the old update arrives. */
     @Test
     void delayedUpdateChangesNothing() throws IOException {
         assertPublishes(first, desired(1, "10.0.0.1"));
@@ -138,13 +137,13 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
         }
         assertPublishes(second, desired(3, "10.0.0.3"));
 
-        // The queue is served in order or not; both ways the newest epoch stands, and asking again says so.
+        // Whichever update the server processes first, the newest epoch wins and a retry reports it.
         assertThat(first.publish(desired(2, "10.0.0.2"), TIMEOUT).result()).isEqualTo(Result.NEWER_EPOCH);
         assertThat(lookup(writeName())).containsExactly("10.0.0.3");
         assertThat(epochTexts(epochName())).containsExactly("3");
     }
 
-    /** The same, with nobody else: whether the late one was applied or not, asking again ends well. */
+    /** Without a competing leader, a retry succeeds whether or not the delayed update was applied. */
     @Test
     void retryAfterTimeoutSucceeds() throws IOException {
         assertPublishes(first, desired(1, "10.0.0.1"));
@@ -161,13 +160,13 @@ abstract class Rfc2136ServersContract extends DnsProviderContract {
         assertThat(epochTexts(epochName())).containsExactly("2");
     }
 
-    /** A stop shorter than the limit is ridden out within one call. */
+    /** A single call survives a server pause that is shorter than the timeout. */
     @Test
     void toleratesShortServerPause() throws Exception {
         assertPublishes(first, desired(1, "10.0.0.1"));
         DnsServers.signal(servers().primaryProcess(), "STOP");
         Thread resumer = new Thread(() -> {
-            // Once the call looks at the zone, it has given its first try up; until then one datagram waits.
+            // Only one datagram is queued until the first attempt times out and the provider queries the zone.
             DnsServers.await("the update", () -> servers().primaryQueueBytes() > 0);
             long queuedBytes = servers().primaryQueueBytes();
             DnsServers.await("the zone query", () -> servers().primaryQueueBytes() > queuedBytes);

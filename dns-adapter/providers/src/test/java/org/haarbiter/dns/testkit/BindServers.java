@@ -7,7 +7,7 @@ import java.util.List;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 
-/** BIND, with a third server that nobody tells of changes, so that it keeps its first copy. */
+/** A BIND primary and secondary, plus a second secondary that gets no NOTIFY and therefore stays stale. */
 public final class BindServers extends DnsServers {
 
     private final String named = findExecutable("named", "HA_NAMED", "bind");
@@ -20,11 +20,10 @@ public final class BindServers extends DnsServers {
             await("the primary's zone", () -> serial(primary()) > 0);
             start("secondary", secondary(), secondaryZone());
             start("stale", staleSecondary, secondaryZone());
-            await("the secondaries' copies", () -> serial(secondary()) > 0 && serial(staleSecondary) > 0);
+            await("the initial zone transfers", () -> serial(secondary()) > 0 && serial(staleSecondary) > 0);
         });
     }
 
-    /** The third server. */
     public HostPort staleSecondary() {
         return staleSecondary;
     }

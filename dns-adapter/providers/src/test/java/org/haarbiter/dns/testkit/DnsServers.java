@@ -32,15 +32,15 @@ import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
 /**
- * A primary that takes updates of {@link #ZONE}, and a secondary behind it, on loopback. The primary knows two keys: {@code k1}
- * may change the zone, {@code k2} nothing. It also serves {@code closed.test.}, which nobody may change.
+ * A primary that accepts updates of {@link #ZONE}, and its secondary, on loopback. Key {@code k1} may update the zone
+ * and {@code k2} may not. The primary also serves {@code closed.test.}, which accepts no updates.
  */
 public abstract class DnsServers implements AutoCloseable {
 
     public static final String ZONE = "db.test.";
     public static final String SECRET = "aGEtYXJiaXRlciB0ZXN0cyBvbmx5LCBubyByZWFsIGtleSE=";
 
-    /** Of {@code k2}. */
+    /** The secret of {@code k2}. */
     public static final String UNAUTHORIZED_SECRET = "YW5vdGhlciBrZXkgb2YgdGhlIHRlc3RzLCBubyByaWdodHM=";
 
     static final String ZONE_FILE = """
@@ -67,7 +67,7 @@ public abstract class DnsServers implements AutoCloseable {
         void run() throws IOException;
     }
 
-    /** Runs the start of a kind's servers; where it fails, their logs are in the message, and none is left running. */
+    /** Starts the servers. On failure, stops them all and includes their logs in the exception. */
     final void startOrCleanUp(StartAction start) throws IOException {
         boolean started = false;
         try {
@@ -98,7 +98,7 @@ public abstract class DnsServers implements AutoCloseable {
         return process;
     }
 
-    /** How much waits unread at the primary's UDP port, in bytes as the kernel counts them. */
+    /** The receive queue of the primary's UDP socket, in bytes as reported by the kernel. */
     public final long primaryQueueBytes() {
         String port = String.format(":%04X ", primary.port());
         try (Stream<String> lines = Files.lines(Path.of("/proc/net/udp"))) {
@@ -138,7 +138,7 @@ public abstract class DnsServers implements AutoCloseable {
         Eventually.await(description, Duration.ofSeconds(60)).until(condition::getAsBoolean);
     }
 
-    /** The records that a server answers with authority; empty where it doesn't. */
+    /** The records in the server's authoritative answer; empty if there is none. */
     public static List<Record> records(HostPort server, String name, int type) {
         try {
             SimpleResolver resolver = new SimpleResolver(new InetSocketAddress(server.host(), server.port()));
@@ -148,7 +148,7 @@ public abstract class DnsServers implements AutoCloseable {
             Message response = resolver.send(query);
             return response.getHeader().getFlag(Flags.AA) ? response.getSection(Section.ANSWER) : List.of();
         } catch (IOException e) {
-            return List.of(); // not up yet, or stopped by the test: whoever waits asks again
+            return List.of(); // not started yet, or suspended by the test; the caller retries
         }
     }
 
@@ -174,7 +174,7 @@ public abstract class DnsServers implements AutoCloseable {
         return addresses;
     }
 
-    /** The zone's serial number; 0 where the server doesn't serve it. */
+    /** The zone's serial, or 0 if the server does not serve the zone. */
     public static long serial(HostPort server) {
         return serial(server, ZONE);
     }
@@ -204,7 +204,7 @@ public abstract class DnsServers implements AutoCloseable {
                 + packageName + ", or leave these tests out with -DexcludedGroups=servers");
     }
 
-    /** A server's own directory, empty at first. */
+    /** Creates an empty working directory for a server. */
     final Path home(String name) throws IOException {
         return Files.createDirectories(directory.resolve(name));
     }
@@ -222,7 +222,7 @@ public abstract class DnsServers implements AutoCloseable {
                         .start());
     }
 
-    /** Runs a program to its end, which must be good. */
+    /** Runs a command and fails unless it exits with 0. */
     static void run(List<String> command) throws IOException {
         try {
             Process process =

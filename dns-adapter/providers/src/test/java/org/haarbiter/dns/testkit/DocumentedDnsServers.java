@@ -13,7 +13,7 @@ import org.haarbiter.common.model.HostPort;
  */
 public final class DocumentedDnsServers extends DnsServers {
 
-    /** As the page calls it. */
+    /** The zone name in the guide. */
     public static final String DOCUMENTED_ZONE = "db.example.";
 
     private static final Path DOC_FILE = Path.of("..", "..", "docs", "how-to/dns.md");
@@ -45,7 +45,7 @@ public final class DocumentedDnsServers extends DnsServers {
                     servers.home("primary").resolve("db.example"),
                     zone.replace("/var/lib/ha-arbiter/names/db.example", namesFile.toString())
                             .replace("10.0.9.53", "127.0.0.1"));
-            // Without updates, which would make the file BIND's own.
+            // Disable dynamic updates, which would make BIND rewrite the file.
             servers.startBind("primary", servers.primary(), blocks.get(0).replaceAll("update-policy [^\\n]*", ""));
             servers.awaitZone(servers.primary());
             String key = blocks.get(0).lines().findFirst().orElseThrow();
@@ -165,7 +165,7 @@ public final class DocumentedDnsServers extends DnsServers {
         await("the zone", () -> serial(server, DOCUMENTED_ZONE) > 0);
     }
 
-    /** The indented blocks below a heading, in their order. */
+    /** The indented code blocks under a heading, in order. */
     private static List<String> codeBlocks(String heading) throws IOException {
         List<String> blocks = new ArrayList<>();
         StringBuilder block = new StringBuilder();

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
 
-/** Knot DNS. It tells its secondary of an update a second later; no setting changes that. */
+/** Knot DNS. It notifies its secondary one second after an update; the delay is not configurable. */
 public final class KnotServers extends DnsServers {
 
     private final String knotd = findExecutable("knotd", "HA_KNOTD", "knot");
@@ -17,7 +17,7 @@ public final class KnotServers extends DnsServers {
             start("primary", primary(), primaryZones());
             await("the primary's zone", () -> serial(primary()) > 0);
             start("secondary", secondary(), secondaryZone());
-            await("the secondary's copy", () -> serial(secondary()) > 0);
+            await("the initial zone transfer", () -> serial(secondary()) > 0);
         });
     }
 
@@ -26,7 +26,7 @@ public final class KnotServers extends DnsServers {
         Path conf = home.resolve("knot.conf");
         Files.createDirectories(home.resolve("run"));
         Files.createDirectories(
-                home.resolve("database")); // Knot doesn't make it, and answers SERVFAIL to updates without it
+                home.resolve("database")); // Knot does not create it, and returns SERVFAIL for updates without it
         Files.writeString(conf, """
                 server:
                     rundir: %1$s/run

@@ -8,7 +8,9 @@ import java.util.List;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 
-/** PowerDNS, each with an SQLite file of its own, the primary with its HTTP API. Its secondary shows a change some 2.5 s later. */
+/**
+ * PowerDNS servers with one SQLite database each and the HTTP API on the primary. The secondary lags by about 2.5 s.
+ */
 public final class PowerDnsServers extends DnsServers {
 
     public static final String API_KEY = "only-for-tests";
@@ -25,11 +27,11 @@ public final class PowerDnsServers extends DnsServers {
             start("primary", primary(), primarySettings(), primarySql());
             await("the primary's zone", () -> serial(primary()) > 0);
             start("secondary", secondary(), "secondary=yes\n", secondarySql());
-            await("the secondary's copy", () -> serial(secondary()) > 0);
+            await("the initial zone transfer", () -> serial(secondary()) > 0);
         });
     }
 
-    /** Of the primary. */
+    /** The primary's API address. */
     public HostPort api() {
         return api;
     }
@@ -50,7 +52,7 @@ public final class PowerDnsServers extends DnsServers {
 
     private void start(String name, HostPort endpoint, String settings, String sql) throws IOException {
         Path home = home(name);
-        // The caches are off: for 20 s and more they would answer with what was there before the update.
+        // Disable the caches, which would serve old records for 20 s or more after an update.
         Files.writeString(home.resolve("pdns.conf"), baseSettings(home, endpoint) + """
                 cache-ttl=0
                 query-cache-ttl=0
@@ -60,7 +62,7 @@ public final class PowerDnsServers extends DnsServers {
         start(this, name, home);
     }
 
-    /** What this machine is. */
+    /** The settings that depend on this machine. */
     static String baseSettings(Path home, HostPort endpoint) {
         return """
                 launch=gsqlite3
@@ -73,7 +75,7 @@ public final class PowerDnsServers extends DnsServers {
                 """.formatted(home, endpoint.port());
     }
 
-    /** An empty database, and what is done to it. */
+    /** Creates a database with the PowerDNS schema and runs the SQL on it. */
     static void createDatabase(Path home, String sql) throws IOException {
         Path script = home.resolve("zones.sql");
         Files.writeString(script, sql);
@@ -114,7 +116,7 @@ public final class PowerDnsServers extends DnsServers {
             lines.add(record(id, "ns." + zone, "A", "127.0.0.1"));
             lines.add(record(id, "alias." + zone, "CNAME", "ns." + zone));
         }
-        // By zone: with the global setting, a zone that names no key would take updates without any.
+        // Set per zone, because the global setting lets zones without a key accept unsigned updates.
         lines.add(metadata("ALLOW-DNSUPDATE-FROM", "127.0.0.0/8"));
         lines.add(metadata("TSIG-ALLOW-DNSUPDATE", "k1"));
         lines.add(metadata("TSIG-ALLOW-AXFR", "k1"));

@@ -1,4 +1,4 @@
-/** Real DNS servers as processes of a test: what BIND, Knot and PowerDNS have in common, and how each is set up. */
+/** Runs BIND, Knot and PowerDNS as child processes of a test. */
 @NullMarked
 package org.haarbiter.dns.testkit;
 

@@ -6,7 +6,7 @@ import java.nio.channels.FileLock;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
-/** Another process that holds a file's lock until its input ends. */
+/** A separate process that holds a file lock until its standard input closes. */
 final class LockHolder {
     private LockHolder() {}
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The contract on a file, and what may stand around the arbiter's block. */
+/** The provider contract on a file, plus the handling of text around the managed block. */
 abstract class ManagedFileContract extends DnsProviderContract {
 
     @TempDir
@@ -41,7 +41,6 @@ abstract class ManagedFileContract extends DnsProviderContract {
 
     protected abstract Format format();
 
-    /** How a comment begins. */
     protected abstract String commentPrefix();
 
     @BeforeEach
@@ -219,7 +218,7 @@ abstract class ManagedFileContract extends DnsProviderContract {
         PublishOutcome outcome = reloading.publish(desired(1, "10.0.0.1"), TIMEOUT);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
         assertThat(outcome.detail()).contains("timed out after 2000 ms and was killed");
-        // The kernel takes a killed process away when it comes to it.
+        // A killed process disappears asynchronously.
         Eventually.await("the reload command has exited", Duration.ofSeconds(30))
                 .pollInterval(Duration.ofMillis(50))
                 .until(() -> countSleepProcesses() == before);

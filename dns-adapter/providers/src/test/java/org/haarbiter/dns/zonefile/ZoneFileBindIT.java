@@ -34,7 +34,7 @@ class ZoneFileBindIT {
         Path namesFile = directory.resolve("names");
         publish(settings(namesFile, List.of(), List.of()), desired(1));
         try (DocumentedDnsServers servers = DocumentedDnsServers.bindWithFile(directory, namesFile)) {
-            // What rndc reload does, without a control channel.
+            // Equivalent to rndc reload, without needing a control channel.
             List<String> reload = List.of(
                     "kill", "-HUP", Long.toString(servers.primaryProcess().pid()));
             ZoneFileSettings settings = settings(namesFile, reload, List.of(servers.primary(), servers.secondary()));

@@ -75,7 +75,7 @@ class ZoneFileTest extends ManagedFileContract {
         SOARecord soa = (SOARecord) records("db.test.").get(0);
         assertThat(soa.getHost()).hasToString("ns1.db.test.");
         assertThat(soa.getAdmin()).hasToString("hostmaster.db.test.");
-        assertThat(soa.getMinimum()).as("no such name is forgotten soon").isEqualTo(2);
+        assertThat(soa.getMinimum()).as("the negative TTL is short").isEqualTo(2);
     }
 
     private long serialAfter(Instant now, org.haarbiter.dns.DesiredRecords desired) {

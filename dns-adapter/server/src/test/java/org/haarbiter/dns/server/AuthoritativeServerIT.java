@@ -51,7 +51,7 @@ class AuthoritativeServerIT {
         secondaries = List.of(
                 RealSecondary.bind(directory.resolve("bind"), bind, PRIMARY, DnsFixtures.SECRET),
                 RealSecondary.knot(directory.resolve("knot"), knot, PRIMARY, DnsFixtures.SECRET));
-        await("both have their first copy", 1);
+        await("both secondaries have transferred the zone", 1);
     }
 
     @AfterAll
@@ -79,7 +79,7 @@ class AuthoritativeServerIT {
         return addresses;
     }
 
-    /** The secondaries answer what the server itself does, for every name there is. */
+    /** Asserts that the secondaries return the same answers as the primary for every name. */
     private static void assertSecondariesMatchPrimary() throws IOException {
         Set<String> names = new TreeSet<>(contents.names().keySet());
         names.add("gone");
@@ -87,7 +87,7 @@ class AuthoritativeServerIT {
             for (int type : new int[] {Type.A, Type.AAAA, Type.SRV, Type.TXT, Type.CNAME}) {
                 String fqdn = name + "." + DnsFixtures.ZONE;
                 if (name.startsWith("loop")) {
-                    continue; // how far a loop is followed is each server's own
+                    continue; // servers differ in how far they follow a CNAME loop
                 }
                 for (RealSecondary secondary : secondaries) {
                     assertThat(addresses(secondary.address(), fqdn, type))
@@ -121,7 +121,7 @@ class AuthoritativeServerIT {
         assertThat(after.transfers().failed()).isZero();
         assertThat(after.badSignatures()).isEqualTo(before.badSignatures());
         DnsFixtures.await(
-                "the server knows that they have it",
+                "the primary reports the secondaries as up to date",
                 () -> server.secondaries().stream()
                         .allMatch(state -> state.acknowledgedSerial() == contents.serial()
                                 && state.transferredSerial() == contents.serial()));
@@ -135,8 +135,8 @@ class AuthoritativeServerIT {
                 DnsFixtures.freeEndpoint(),
                 PRIMARY,
                 "d3Jvbmcgc2VjcmV0IG9mIGEgc3RyYW5nZXI=")) {
-            DnsFixtures.await("its signature is refused", () -> server.metrics().badSignatures() > before);
-            DnsFixtures.await("it says why", () -> unauthenticated.log().contains("tsig indicates error"));
+            DnsFixtures.await("the signature is rejected", () -> server.metrics().badSignatures() > before);
+            DnsFixtures.await("the secondary logs the TSIG error", () -> unauthenticated.log().contains("tsig indicates error"));
             assertThat(unauthenticated.serial()).isEqualTo(-1);
         }
     }

@@ -40,7 +40,7 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
-/** What a client gets, packet by packet. */
+/** Tests the server's responses at packet level. */
 class AuthoritativeServerTest {
 
     private static final HostPort SERVER = DnsFixtures.freeEndpoint();
@@ -81,10 +81,10 @@ class AuthoritativeServerTest {
         assertThat(message.getRcode()).isEqualTo(Rcode.NOERROR);
         assertThat(message.getHeader().getFlag(Flags.AA)).isTrue();
         assertThat(message.getHeader().getFlag(Flags.RA)).isFalse();
-        assertThat(message.getHeader().getFlag(Flags.RD)).as("comes back").isTrue();
+        assertThat(message.getHeader().getFlag(Flags.RD)).as("the RD flag is echoed").isTrue();
         assertThat(answers(message)).containsExactly("orders-rw.db.test. 1 A 10.0.0.1");
         assertThat(message.getSection(Section.AUTHORITY)).isEmpty();
-        assertThat(message.getOPT()).as("no EDNS where none was asked with").isNull();
+        assertThat(message.getOPT()).as("no OPT record in response to a query without EDNS").isNull();
     }
 
     @Test
@@ -124,7 +124,7 @@ class AuthoritativeServerTest {
         assertNegative(DnsFixtures.resolve(SERVER, "below.orders-rw.db.test.", Type.A), Rcode.NXDOMAIN);
         assertNegative(DnsFixtures.resolve(SERVER, "orders-rw.db.test.", Type.AAAA), Rcode.NOERROR);
         assertNegative(DnsFixtures.resolve(SERVER, "orders-rw.db.test.", Type.DNSKEY), Rcode.NOERROR);
-        // Names that exist only because others stand below them.
+        // Empty non-terminals.
         assertNegative(DnsFixtures.resolve(SERVER, "_tcp.orders.db.test.", Type.A), Rcode.NOERROR);
         assertNegative(DnsFixtures.resolve(SERVER, "under.wild.db.test.", Type.A), Rcode.NOERROR);
         assertNegative(DnsFixtures.resolve(SERVER, "db.test.", Type.A), Rcode.NOERROR);
@@ -139,7 +139,7 @@ class AuthoritativeServerTest {
         assertThat(answers(DnsFixtures.resolve(SERVER, "*.wild.db.test.", Type.A)))
                 .containsExactly("*.wild.db.test. 1 A 10.0.0.77");
         assertNegative(DnsFixtures.resolve(SERVER, "x.wild.db.test.", Type.AAAA), Rcode.NOERROR);
-        // RFC 4592 2.2.1: below a name that exists the wildcard above it doesn't stand.
+        // RFC 4592 2.2.1: a wildcard does not match below an existing name.
         assertNegative(DnsFixtures.resolve(SERVER, "x.under.wild.db.test.", Type.A), Rcode.NXDOMAIN);
         assertNegative(DnsFixtures.resolve(SERVER, "x.deep.under.wild.db.test.", Type.A), Rcode.NXDOMAIN);
     }
@@ -160,7 +160,7 @@ class AuthoritativeServerTest {
         assertNegative(noSuchType, Rcode.NOERROR);
         assertThat(answers(noSuchType)).containsExactly("alias.db.test. 1 CNAME orders-rw.db.test.");
         assertThat(answers(DnsFixtures.resolve(SERVER, "loop-a.db.test.", Type.A)))
-                .as("a loop ends")
+                .as("a CNAME loop is cut off")
                 .hasSizeBetween(2, 16);
     }
 
@@ -235,26 +235,25 @@ class AuthoritativeServerTest {
     @ParameterizedTest
     @ValueSource(
             strings = {
-                "000100000001000000000000 01610264620474657374", // the name doesn't end
+                "000100000001000000000000 01610264620474657374", // unterminated name
                 "000100000001000000000000 c00c 0001 0001", // a pointer to itself
-                "000100000001000000000000 4061 00 0001 0001", // a label of an unknown kind
+                "000100000001000000000000 4061 00 0001 0001", // unknown label type
                 "000100000001000000000000 00 0001", // no class
                 "000100000002000000000000 00 0001 0001 00 0001 0001", // two questions
                 "000100000000000000000000", // no question
-                "000100000001000000000000 00 0001 0001 ff", // something behind the end
+                "000100000001000000000000 00 0001 0001 ff", // trailing bytes
                 "000100000001000000000001 00 0001 0001", // a record is missing
                 "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0001", // an option is missing
-                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0004 000a 0008", // and cut
+                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0004 000a 0008", // truncated option
                 "000100000001000000000002 00 0001 0001 00 0029 1000 00000000 0000 00 0029 1000 00000000 0000", // two
                 // OPT
-                "000100000001000000000001 00 0001 0001 01 61 00 0029 1000 00000000 0000", // OPT of a name
+                "000100000001000000000001 00 0001 0001 01 61 00 0029 1000 00000000 0000", // OPT not at the root
                 "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 000a 0005 0102030405", // short cookie
                 "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0008 0008 0004 0003 0000", // family 3
-                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 04 00 ff", // bits
-                // behind
-                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 08 08 0a", // a scope
-                "000100000001010000000000 00 0001 0001", // answers that aren't there
-                "000100000001000000000000 00 0029 0001" // OPT asked for
+                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 04 00 ff", // bits beyond the prefix
+                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 08 08 0a", // nonzero scope
+                "000100000001010000000000 00 0001 0001", // missing answer records
+                "000100000001000000000000 00 0029 0001" // query for type OPT
             })
     void malformedQueryGetsFormerr(String hex) throws IOException {
         byte[] query = HexFormat.of().parseHex(hex.replace(" ", ""));
@@ -347,7 +346,7 @@ class AuthoritativeServerTest {
             }
             assertThat(ids).hasSize(50);
         }
-        DnsFixtures.await("the connection is forgotten", () -> server.connections() == 0);
+        DnsFixtures.await("the connection is closed", () -> server.connections() == 0);
     }
 
     @Test
@@ -395,7 +394,7 @@ class AuthoritativeServerTest {
                     Socket slowSender = DnsFixtures.connect(address)) {
                 DnsFixtures.await("both are accepted", () -> dedicated.connections() == 2);
                 try (Socket third = DnsFixtures.connect(address)) {
-                    assertThat(third.getInputStream().read()).as("too many").isEqualTo(-1);
+                    assertThat(third.getInputStream().read()).as("a connection beyond the limit is closed").isEqualTo(-1);
                 }
                 slowSender.getOutputStream().write(0);
                 assertThat(idle.getInputStream().read()).isEqualTo(-1);
@@ -450,7 +449,7 @@ class AuthoritativeServerTest {
         repeated.addRecord(
                 new OPTRecord(1_232, 0, 0, 0, new CookieOption(clientCookie, serverCookie)), Section.ADDITIONAL);
         assertThat(serverCookie(DnsFixtures.resolve(SERVER, repeated)))
-                .as("a young cookie is kept")
+                .as("a recent cookie is reused")
                 .isEqualTo(serverCookie);
 
         Message cookieOnly = new Message();
@@ -489,7 +488,7 @@ class AuthoritativeServerTest {
             assertThat(rejected.detail()).contains("db.test.", "must be newer than 4294967280");
             assertThat(answers(DnsFixtures.resolve(address, "orders-rw.db.test.", Type.A)))
                     .containsExactly("orders-rw.db.test. 1 A 10.0.0.1");
-            // Past the end of the circle comes its beginning.
+            // The serial wraps around.
             ZoneContents next = first.next(3)
                     .put("orders-rw", DnsFixtures.aRecords(1, "10.0.0.5"))
                     .build();

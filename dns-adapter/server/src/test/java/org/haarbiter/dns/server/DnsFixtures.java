@@ -26,7 +26,7 @@ import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
 import org.xbill.DNS.Record;
 
-/** A zone, settings and a client on loopback for the tests of the server. */
+/** A zone, settings and a loopback client for the DNS server's tests. */
 final class DnsFixtures {
 
     static final String ZONE = "db.test.";
@@ -44,7 +44,7 @@ final class DnsFixtures {
         return Arrays.stream(addresses).<RecordData>map(RecordData.Host::new).toList();
     }
 
-    /** A zone with something of everything. */
+    /** A zone with every supported kind of record. */
     static ZoneContents zone(long serial) {
         return ZoneContents.of(ZONE, serial, AUTHORITY, List.of("ns1", "ns2.example."))
                 .put("ns1", aRecords(30, "127.0.0.1"))
@@ -70,7 +70,7 @@ final class DnsFixtures {
                 .build();
     }
 
-    /** Addresses for everybody, for the north and for the south. */
+    /** A record set with a default address and one each for the regions north and south. */
     static RecordSet regional(String defaultAddress, String north, String south) {
         TreeMap<String, List<RecordData>> byRegion = new TreeMap<>();
         byRegion.put("north", hosts(north));
@@ -120,7 +120,7 @@ final class DnsFixtures {
         return Message.newQuery(Record.newRecord(Name.fromConstantString(name), type, DClass.IN));
     }
 
-    /** The response by UDP, as dnsjava reads it. */
+    /** Sends the query over UDP and parses the response with dnsjava. */
     static Message resolve(HostPort server, Message query) throws IOException {
         byte[] response = queryUdp(server, query.toWire());
         if (response == null) {
@@ -133,7 +133,7 @@ final class DnsFixtures {
         return resolve(server, newQuery(name, type));
     }
 
-    /** The response by UDP; null where none comes before the response to another query that is sent after it. */
+    /** Sends the query over UDP. Returns null if a later query is answered first, which means this one was dropped. */
     static byte @Nullable [] queryUdp(HostPort server, byte[] query) throws IOException {
         byte[] marker = newQuery("marker." + ZONE, org.xbill.DNS.Type.A).toWire();
         marker[0] = (byte) (query.length > 0 ? ~query[0] : 0x55);
@@ -151,7 +151,7 @@ final class DnsFixtures {
                     if (found != null) {
                         return found;
                     }
-                    // What goes the long way comes later.
+                    // Responses from the slow path arrive later.
                     return query.length > 12 && needsSlowPath(query) ? receive(socket, packet) : null;
                 }
                 found = response;
@@ -179,7 +179,7 @@ final class DnsFixtures {
         }
     }
 
-    /** The response by TCP, in its bytes. */
+    /** Sends the query over TCP and returns the raw response. */
     static byte[] queryTcp(HostPort server, byte[] query) throws IOException {
         try (Socket socket = connect(server)) {
             send(socket, query);

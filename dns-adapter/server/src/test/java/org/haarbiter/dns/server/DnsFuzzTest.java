@@ -6,7 +6,7 @@ import org.haarbiter.common.fuzz.Fuzz;
 import org.junit.jupiter.api.Test;
 import org.xbill.DNS.WireParseException;
 
-/** The masters' DNS server: whoever reaches its port can send it anything, under any address. */
+/** Fuzzes the embedded DNS server, which must accept arbitrary packets from spoofed addresses. */
 class DnsFuzzTest {
     @Test
     void arbitraryPacketIsAnsweredOrDropped() {
@@ -23,7 +23,7 @@ class DnsFuzzTest {
                 MalformedPacketsTest.assertValidResponse(
                         packet, response, tcp, HexFormat.of().formatHex(packet));
             } catch (WireParseException e) {
-                // A client's subnet of no family is told again, as RFC 7871 wants it, and dnsjava can't read that.
+                // RFC 7871 requires echoing a client subnet of family 0, which dnsjava cannot parse.
                 if (!String.valueOf(e.getMessage()).contains("unknown address family")) {
                     throw e;
                 }

@@ -32,7 +32,7 @@ import org.xbill.DNS.TSIG;
 import org.xbill.DNS.TSIGRecord;
 import org.xbill.DNS.Type;
 
-/** Queries with bytes changed, cut, doubled and mixed by chance. A failure tells the packet. */
+/** Sends randomly mutated, truncated and spliced queries. A failure prints the packet. */
 class MalformedPacketsTest {
 
     private static final TSIG KEY = TransferHandler.tsig(new TsigKey("k1", "hmac-sha256", DnsFixtures.SECRET));
@@ -84,11 +84,11 @@ class MalformedPacketsTest {
                 case 5 -> {
                     byte[] other = queries.get(random.nextInt(queries.size()));
                     int bytes = Math.max(0, Math.min(other.length, packet.length) - 12);
-                    System.arraycopy(other, 12, packet, packet.length - bytes, bytes); // another's end
+                    System.arraycopy(other, 12, packet, packet.length - bytes, bytes); // splice in the tail of another query
                 }
                 default -> {
                     if (packet.length > 12) {
-                        packet[4 + random.nextInt(8)] = (byte) random.nextInt(3); // a count
+                        packet[4 + random.nextInt(8)] = (byte) random.nextInt(3); // corrupt a section count
                     }
                 }
             }
@@ -153,7 +153,7 @@ class MalformedPacketsTest {
         assertThat(message.getHeader().getFlag(Flags.QR)).as(description).isTrue();
         assertThat(message.getHeader().getOpcode()).as(description).isEqualTo((packet[2] >>> 3) & 0x0f);
         for (int section = 0; section < 4; section++) {
-            // dnsjava drops nothing: what is counted is there, and nothing stands behind it.
+            // dnsjava parsed everything: the counts match and there are no trailing bytes.
             assertThat(message.getSection(section))
                     .as(description)
                     .hasSize(message.getHeader().getCount(section));
@@ -167,7 +167,7 @@ class MalformedPacketsTest {
         }
     }
 
-    /** Through the sockets, so that signed ones and transfers go the long way. */
+    /** Uses real sockets, so that signed queries and transfers take the slow path. */
     @Test
     void serverSurvivesMutatedPackets() throws IOException {
         long seed = 105;
@@ -197,7 +197,7 @@ class MalformedPacketsTest {
                     .hasSize(1);
             assertThat(server.metrics().internalErrors()).isZero();
             assertThat(server.metrics().badSignatures())
-                    .as("some went the long way")
+                    .as("some queries took the slow path")
                     .isPositive();
         }
     }

@@ -25,7 +25,7 @@ import org.xbill.DNS.TSIG;
 import org.xbill.DNS.TSIGRecord;
 import org.xbill.DNS.Type;
 
-/** What a secondary hears of changes; it is played by this test. */
+/** Tests the NOTIFY messages that a secondary receives. The test acts as the secondary. */
 class NotifySenderTest {
 
     private static final TsigKey KEY = new TsigKey("k1", "hmac-sha256", DnsFixtures.SECRET);
@@ -108,10 +108,10 @@ class NotifySenderTest {
         assertThat(first.serial()).isEqualTo(1);
         assertThat(TSIG_KEY.verify(first.message(), first.wire(), null)).isEqualTo(Rcode.NOERROR);
         assertThat(first.from().getHostAddress())
-                .as("from the address that serves")
+                .as("NOTIFY comes from the listen address")
                 .isEqualTo("127.0.0.1");
 
-        // While one is under way, changes are gathered.
+        // Changes are coalesced while a notification is in flight.
         server.serve(DnsFixtures.zone(2));
         server.serve(DnsFixtures.zone(3));
         DnsFixtures.await("the changes are known", () -> state().desiredSerial() == 3);
@@ -147,9 +147,9 @@ class NotifySenderTest {
         Notification first = receive();
         server.serve(DnsFixtures.zone(2));
         DnsFixtures.await("the change is known", () -> state().desiredSerial() == 2);
-        reply(first, Rcode.NOERROR, false); // forged: nobody signed it
+        reply(first, Rcode.NOERROR, false); // forged, because it is unsigned
         Notification retry = receive();
-        assertThat(retry.serial()).as("the newest, by then").isEqualTo(2);
+        assertThat(retry.serial()).as("the retry carries the newest serial").isEqualTo(2);
         assertThat(state().acknowledgedSerial()).isEqualTo(-1);
         reply(retry, Rcode.NOERROR, true);
         DnsFixtures.await("it is acknowledged", () -> state().acknowledgedSerial() == 2);

@@ -16,7 +16,7 @@ import org.xbill.DNS.SOARecord;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
-/** A BIND or Knot on loopback, as a process of this test, that holds a copy of the zone. */
+/** A BIND or Knot secondary that runs on loopback as a child process. */
 final class RealSecondary implements AutoCloseable {
 
     private final HostPort address;
@@ -123,18 +123,18 @@ final class RealSecondary implements AutoCloseable {
         return address;
     }
 
-    /** The records that it answers with authority; empty where it doesn't, yet. */
+    /** The records in the authoritative answer; empty if there is none yet. */
     List<Record> records(String name, int type) {
         try {
             Message message = new Message(DnsFixtures.queryTcp(
                     address, DnsFixtures.newQuery(name, type).toWire()));
             return message.getHeader().getFlag(Flags.AA) ? message.getSection(Section.ANSWER) : List.of();
         } catch (IOException e) {
-            return List.of(); // it starts: whoever waits asks again
+            return List.of(); // still starting; the caller retries
         }
     }
 
-    /** The serial number of its copy; -1 where it has none. */
+    /** The zone's serial, or -1 before the first transfer. */
     long serial() {
         for (Record record : records(DnsFixtures.ZONE, Type.SOA)) {
             return ((SOARecord) record).getSerial();
@@ -142,7 +142,6 @@ final class RealSecondary implements AutoCloseable {
         return -1;
     }
 
-    /** What it has said. */
     String log() {
         try {
             return Files.readString(log);

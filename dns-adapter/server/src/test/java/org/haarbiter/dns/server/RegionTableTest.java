@@ -73,7 +73,7 @@ class RegionTableTest {
                 .hasMessageContaining("line 7: 10.1.0.0/16 (duplicates line 6");
     }
 
-    /** Against the plain rule, with networks by chance: the region, and that all addresses of the scope have it. */
+    /** Compares the region and the scope with a linear search over random networks. */
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5})
     void matchesLinearLookup(long seed) throws UnknownHostException {
@@ -81,7 +81,7 @@ class RegionTableTest {
         Map<Cidr, Integer> networks = new HashMap<>();
         for (int i = 0; i < 60; i++) {
             boolean ipv4 = random.nextBoolean();
-            // Few different bits, so that networks hold each other and touch.
+            // Vary only a few bits, so that networks nest and are adjacent.
             byte[] address = new byte[ipv4 ? 4 : 16];
             for (int octet = 0; octet < 4; octet++) {
                 address[octet] = (byte) (random.nextInt(4) * 64);
@@ -136,7 +136,7 @@ class RegionTableTest {
         return region;
     }
 
-    /** Whether the next wider scope holds an address of another region: regions change only where a network begins or has ended. */
+    /** Whether the next wider scope contains an address of another region. Only network boundaries need checking. */
     private static boolean widerScopeDiffers(
             Map<Cidr, Integer> networks, long high, long low, int scopeBits, int region) {
         int bits = scopeBits - 1;

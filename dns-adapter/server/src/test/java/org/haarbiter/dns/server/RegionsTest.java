@@ -31,7 +31,7 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
-/** Answers that differ by where the client is. */
+/** Tests answers that depend on the client's region. */
 class RegionsTest {
 
     @TempDir
@@ -93,7 +93,7 @@ class RegionsTest {
         "10.1.2.0, 24, 10.1.0.1, 16",
         "10.2.8.0, 24, 10.2.0.1, 21",
         "10.2.7.0, 24, 10.1.0.1, 24",
-        "10.2.0.0, 16, 10.2.0.1, 22", // the client's network isn't specific enough: RFC 7871 7.2.1
+        "10.2.0.0, 16, 10.2.0.1, 22", // the client subnet is not specific enough (RFC 7871 7.2.1)
         "172.16.0.0, 12, 10.9.0.1, 1",
         "fd00:2:3::, 48, 10.2.0.1, 32",
         "10.1.2.3, 32, 10.1.0.1, 16"
@@ -195,7 +195,7 @@ class RegionsTest {
         assertThat(resolvedAddress(zeroSubnet)).isEqualTo("10.9.0.1");
         assertThat(subnet(zeroSubnet).getScopePrefixLength()).isZero();
         Files.writeString(file, "127.0.0.0/8 south\n");
-        DnsFixtures.await("the file is read again", () -> {
+        DnsFixtures.await("the file is reloaded", () -> {
             try {
                 return resolvedAddress(DnsFixtures.resolve(address, "orders.db.test.", Type.A))
                         .equals("10.2.0.1");
@@ -205,7 +205,7 @@ class RegionsTest {
         });
     }
 
-    /** At once: a file that is half written may be read. */
+    /** Replaces the file atomically, so that the server never reads a partial file. */
     private void replaceFile(String text) throws IOException {
         Path next = Files.writeString(directory.resolve("next"), text);
         Files.move(next, file, StandardCopyOption.REPLACE_EXISTING);
@@ -215,12 +215,12 @@ class RegionsTest {
     void invalidFileKeepsPreviousRegions() throws IOException {
         replaceFile("10.1.0.0/16 north\n10.2.0.0/16 sooth\n");
         DnsFixtures.await(
-                "the file is seen to be broken", () -> !server.regionsError().isEmpty());
+                "the file is reported as invalid", () -> !server.regionsError().isEmpty());
         assertThat(server.regionsError()).contains(file.toString(), "line 2: region 'sooth'");
         assertThat(resolvedAddress(queryWithSubnet("orders", Type.A, "10.2.8.0", 24)))
                 .isEqualTo("10.2.0.1");
         replaceFile("10.2.0.0/16 north\n");
-        DnsFixtures.await("it is read again", () -> server.regionsError().isEmpty());
+        DnsFixtures.await("the file is reloaded", () -> server.regionsError().isEmpty());
         assertThat(resolvedAddress(queryWithSubnet("orders", Type.A, "10.2.8.0", 24)))
                 .isEqualTo("10.1.0.1");
     }

@@ -41,7 +41,7 @@ class ResponseRateLimiterTest {
         assertThat(acquire(limiter, 100, CLIENT, now + SECOND / 2)).containsEntry(ResponseRateLimiter.Verdict.SEND, 50);
         assertThat(acquire(limiter, 300, CLIENT, now + 10 * SECOND))
                 .containsEntry(ResponseRateLimiter.Verdict.SEND, 100);
-        // A clock that another thread read a moment ago brings nothing and takes nothing.
+        // A slightly stale timestamp from another thread neither adds nor removes tokens.
         assertThat(acquire(limiter, 10, CLIENT, now + 9 * SECOND)).doesNotContainKey(ResponseRateLimiter.Verdict.SEND);
         assertThat(acquire(limiter, 100, CLIENT, now + 11 * SECOND))
                 .containsEntry(ResponseRateLimiter.Verdict.SEND, 100);
@@ -74,7 +74,7 @@ class ResponseRateLimiterTest {
                 DnsServerSettings.Zone.noTransfers(),
                 new DnsServerSettings.RateLimit(1, 1, List.of(Cidr.parse("192.0.2.0/24"))),
                 null);
-        // A clock that stands still: nothing comes back in the meantime.
+        // The clock is frozen, so no tokens are refilled.
         try (AuthoritativeServer server =
                 new AuthoritativeServer(settings, () -> new Staleness(0, 0), () -> SECOND, true)) {
             server.start();
@@ -89,7 +89,7 @@ class ResponseRateLimiterTest {
             assertThat(new Message(DnsFixtures.queryTcp(address, query.toWire())).getSection(Section.ANSWER))
                     .hasSize(1);
 
-            // A client that has shown by its cookie that its address isn't forged isn't limited.
+            // A valid cookie proves that the address is not spoofed, so the client is exempt from the limit.
             byte[] clientCookie = {8, 7, 6, 5, 4, 3, 2, 1};
             Message withCookie = DnsFixtures.newQuery("orders-rw.db.test.", Type.A);
             withCookie.addRecord(new OPTRecord(1_232, 0, 0, 0, new CookieOption(clientCookie)), Section.ADDITIONAL);

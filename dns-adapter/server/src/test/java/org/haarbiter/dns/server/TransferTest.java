@@ -40,7 +40,7 @@ import org.xbill.DNS.Type;
 import org.xbill.DNS.ZoneTransferException;
 import org.xbill.DNS.ZoneTransferIn;
 
-/** Copies of the zone for secondaries, and signatures. */
+/** Tests zone transfers and TSIG. */
 class TransferTest {
 
     private static final Name ZONE = Name.fromConstantString(DnsFixtures.ZONE);
@@ -168,9 +168,9 @@ class TransferTest {
         assertThat(incrementalTransfer(102).getIXFR()).hasSize(1);
         assertThat(incrementalTransfer(103).isCurrent()).isTrue();
         assertThat(incrementalTransfer(104).isCurrent())
-                .as("newer than ours: nothing to give")
+                .as("a client with a newer serial is up to date")
                 .isTrue();
-        assertThat(incrementalTransfer(7).isAXFR()).as("not known any more").isTrue();
+        assertThat(incrementalTransfer(7).isAXFR()).as("a serial that left the journal gets a full transfer").isTrue();
     }
 
     @Test
@@ -224,7 +224,7 @@ class TransferTest {
         assertThatThrownBy(() -> fullTransfer(null))
                 .isInstanceOf(ZoneTransferException.class)
                 .hasMessageContaining("REFUSED");
-        // A key that the server knows, and that has no right to this zone.
+        // A known key that is not authorized for this zone.
         assertThatThrownBy(() -> fullTransfer(key("k2.", DnsFixtures.SECRET, TSIG.HMAC_SHA512, Clock.systemUTC())))
                 .isInstanceOf(ZoneTransferException.class)
                 .hasMessageContaining("REFUSED");
@@ -291,7 +291,7 @@ class TransferTest {
         if (error == Rcode.BADTIME) {
             assertThat(message.getTSIG().getOther()).as("the server's time").hasSize(6);
             assertThat(KEY.verify(message, response, signature))
-                    .as("signed all the same")
+                    .as("the error response is signed")
                     .isEqualTo(Rcode.BADTIME);
         } else {
             assertThat(message.getTSIG().getSignature()).isEmpty();
@@ -306,7 +306,7 @@ class TransferTest {
                 .isEqualTo(Rcode.NOTAUTH);
     }
 
-    /** One thread refuses wrong signatures and begins all transfers. It once waited 10 s for such a client. */
+    /** One thread rejects bad signatures and starts all transfers, so it must never block on a slow client. */
     @Test
     void slowUnauthenticatedClientDoesNotBlockTransfer() throws Exception {
         String name = ("a".repeat(60) + ".").repeat(4);
@@ -314,7 +314,7 @@ class TransferTest {
         sign(query, key(name, DnsFixtures.SECRET, TSIG.HMAC_SHA256, Clock.systemUTC()));
         byte[] wire = query.toWire();
         try (Socket slowReader = connectSlowReader()) {
-            // One after the other, until the server reads no more: then the refusals have filled all buffers.
+            // Send until the server stops reading, which means that its rejections have filled all buffers.
             long rejectedCount = 0;
             while (rejectedCount < 100_000 && sendAndAwaitRejection(slowReader, wire, rejectedCount)) {
                 rejectedCount++;
@@ -344,7 +344,7 @@ class TransferTest {
         return server.metrics().badSignatures() > before;
     }
 
-    /** Each query of 33 bytes asks for 45 KB. */
+    /** Each 33-byte query produces a 45 KB response. */
     @Test
     void unreadResponseLimitIsSharedByAllConnections() throws IOException {
         List<RecordData> texts = new ArrayList<>();

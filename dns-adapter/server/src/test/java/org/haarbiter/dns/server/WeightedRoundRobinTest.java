@@ -38,7 +38,7 @@ class WeightedRoundRobinTest {
             assertThat(round.length).isLessThanOrEqualTo(200);
             assertThat(Arrays.stream(counts).min().orElse(0)).as("%s", weights).isPositive();
             for (int i = 0; i < counts.length; i++) {
-                // At most 64 have a hundredth for less, so the others' parts shrink by a third at the most.
+                // Each of at most 64 entries is rounded up to 1%, so the other shares shrink by at most a third.
                 assertThat((double) counts[i] / round.length)
                         .as("%s of %s", weights.get(i), weights)
                         .isBetween(weights.get(i) / sum * 0.6 - 0.01, weights.get(i) / sum + 0.011);

@@ -103,7 +103,7 @@ class ZoneContentsTest {
         "1, 2, false",
         "0, 4294967295, true",
         "2147483647, 0, true",
-        "2147483648, 0, false", // half round the circle: neither is newer
+        "2147483648, 0, false", // half the serial space apart, so neither is newer
         "0, 2147483648, false",
         "10, 4294967290, true"
     })

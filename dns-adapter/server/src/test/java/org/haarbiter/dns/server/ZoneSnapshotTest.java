@@ -21,7 +21,7 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
-/** The encoded zone against a plain look-up in its contents, over many changes. */
+/** Compares the encoded zone with a reference lookup over many changes. */
 class ZoneSnapshotTest {
 
     private static final RegionNames NO_REGIONS = new RegionNames(List.of());
@@ -37,7 +37,7 @@ class ZoneSnapshotTest {
         return name.toString();
     }
 
-    /** Whether the name has records or stands above one that has. */
+    /** Whether the name has records or is an empty non-terminal. */
     private static boolean exists(ZoneContents contents, String name) {
         for (String other : contents.names().keySet()) {
             if (other.equals(name) || other.endsWith("." + name)) {
@@ -52,7 +52,9 @@ class ZoneSnapshotTest {
         return dot < 0 ? "" : name.substring(dot + 1);
     }
 
-    /** RFC 1034 4.3.2 and RFC 4592 3.3.1, without aliases: the sets that answer for a name; null where it doesn't exist. */
+    /**
+     * The matching record sets by RFC 1034 4.3.2 and RFC 4592 3.3.1, ignoring CNAMEs; null if the name does not exist.
+     */
     private static @Nullable List<RecordSet> referenceLookup(ZoneContents contents, String name) {
         if (exists(contents, name)) {
             return contents.sets(name);

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Who owns a directory puts links there to a file that only the agent may write. */
+/** The directory's owner plants symbolic links to a file that only the agent may write. */
 class DurableFilesTest {
     private static final String SECRET = "root's own";
     private static final int ATTEMPTS = 5_000;
@@ -45,7 +45,7 @@ class DurableFilesTest {
             try (FileChannel channel = DurableFiles.recreate(canary)) {
                 channel.write(ByteBuffer.allocate(SECRET.length()));
             } catch (FileAlreadyExistsException e) {
-                // He was faster this time.
+                // The attacker won this race.
             }
         }
         attacker.interrupt();

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Whether a backup cluster may take over, and what it opens then. */
+/** Tests when a backup cluster is eligible for promotion, and which index it makes writable. */
 class BackupClusterTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
@@ -93,7 +93,7 @@ class BackupClusterTest {
     @Test
     void newestIndexBecomesWriteIndex() throws EngineException {
         backup.documents.put("app-writes-000002", 0);
-        // It opens what it has seen.
+        // Promotion uses the indexes from the last probe.
         await(Observation::fullResponse);
         engine.promote(new PromoteRequest(1, "", 0), () -> true, TIMEOUT);
         assertThat(backup.aliasChanges)

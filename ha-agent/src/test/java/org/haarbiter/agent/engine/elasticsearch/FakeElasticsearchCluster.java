@@ -16,7 +16,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 
-/** A cluster of one node, which is this process: it answers what agents ask, and keeps the changes of aliases that they order. */
+/** An in-process single-node cluster that responds to the agent's requests and records alias changes. */
 final class FakeElasticsearchCluster implements AutoCloseable {
     static final String ALIAS = "app-writes";
     private static final ObjectMapper JSON = new ObjectMapper();
@@ -24,16 +24,16 @@ final class FakeElasticsearchCluster implements AutoCloseable {
     /** The number of documents of each index behind the alias. */
     final Map<String, Integer> documents = new ConcurrentSkipListMap<>();
 
-    /** What {@code index.translog.durability} is where somebody has set it, by index. */
+    /** The value of {@code index.translog.durability} for each index that sets it. */
     final Map<String, String> durability = new ConcurrentSkipListMap<>();
 
-    /** The bodies of the changes of aliases, oldest first. */
+    /** The bodies of the alias requests, oldest first. */
     final List<String> aliasChanges = new CopyOnWriteArrayList<>();
 
-    /** Every request that changes something, as path and body, oldest first. */
+    /** The path and body of every mutating request, oldest first. */
     final List<String> changes = new CopyOnWriteArrayList<>();
 
-    /** The alias's definition as JSON, by index; a closed alias without properties by default. */
+    /** The alias definition as JSON, by index. The default is a read-only alias without properties. */
     final Map<String, String> aliases = new ConcurrentSkipListMap<>();
 
     /** The {@code properties} of the mapping as JSON, by index; none by default. */

@@ -10,7 +10,7 @@ import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** What real servers show only by chance: answers that come late, beside commands and restarts. */
+/** Tests races that are rare on real servers: late probe responses that overlap commands and restarts. */
 class ServerMonitorTest {
     private static final int NEVER_MILLIS = 600_000;
 
@@ -53,7 +53,7 @@ class ServerMonitorTest {
         }
     }
 
-    /** A server that is closed to writes, and answers unless the test says why not. */
+    /** A read-only server that responds unless the test injects a failure. */
     private static final class FakeServer implements ServerProbe<FakeProcess> {
         private final ServerMonitor<FakeProcess> monitor;
         private FakeProcess process = new FakeProcess(1);

@@ -44,7 +44,9 @@ class AccountDigestsTest {
                 .isEmpty();
     }
 
-    /** As Redis 7.0 tells of one account with {@code +@all -@admin -@dangerous +role +info} after three starts. */
+    /**
+     * Redis 7.0 reported these for the same account ({@code +@all -@admin -@dangerous +role +info}) after three starts.
+     */
     @Test
     void ignoresCommandOrder() {
         String app = "user app on #aa ~* &* +@all -@admin ";
@@ -57,7 +59,7 @@ class AccountDigestsTest {
                 .isNotEqualTo(reference);
     }
 
-    /** Nothing could keep a digest from being tried with words then. */
+    /** Without that secret, the digest would be open to a dictionary attack. */
     @Test
     void omitsPasswordsWithoutReplicationPassword() {
         assertThat(digestsOf("", APP)).isEqualTo(digestsOf("", APP.replace("#aa", "#ac")));

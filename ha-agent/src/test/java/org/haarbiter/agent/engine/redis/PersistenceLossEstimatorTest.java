@@ -7,7 +7,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What is said of a restart after the agent, too, was restarted. */
+/** Tests the loss estimate for a server restart when the agent has restarted too. */
 class PersistenceLossEstimatorTest {
     private static final String HAS_KEYS = "master_replid:a1\ndb0:keys=5,expires=0,avg_ttl=0\n";
     private static final String AOF_ON = "aof_enabled:1\n";
@@ -38,7 +38,7 @@ class PersistenceLossEstimatorTest {
         assertThat(probe("three", AOF_ON + HAS_KEYS, "everysec")).isEqualTo(2_000);
     }
 
-    /** By no-appendfsync-on-rewrite: what comes meanwhile is only in the host's memory. */
+    /** With no-appendfsync-on-rewrite, writes during a rewrite are only in the page cache. */
     @Test
     void lossIsUnknownWhenFsyncIsSkippedDuringRewrite() {
         LiveSettings config = new LiveSettings(0, 10, 1, true, "", "always", true);
@@ -60,7 +60,7 @@ class PersistenceLossEstimatorTest {
         assertThat(probe("three", AOF_ON + HAS_KEYS, "always")).isZero();
     }
 
-    /** The server goes on without the changes of its file that it couldn't make. */
+    /** The server starts without the AOF commands that it failed to replay. */
     @Test
     void lossIsUnknownAfterAofReplayErrors() {
         probe("one", AOF_ON + HAS_KEYS, "always");

@@ -35,7 +35,7 @@ class RedisConfigFileTest {
         return found;
     }
 
-    /** Redis reads an append-only file as the account default, and drops transactions of which that one may not do all. */
+    /** Redis replays the AOF as the default user, and drops any transaction that this user may not fully execute. */
     @Test
     void aofReplayNeedsUnrestrictedDefaultUser() throws IOException {
         for (String rules : List.of("", " ~* &* +@all", " allkeys allchannels allcommands", " -@all ~* &* +@all")) {
@@ -60,7 +60,7 @@ class RedisConfigFileTest {
                 .singleElement()
                 .asString()
                 .contains("ACL SETUSER default off ~* &* +@all, then ACL SAVE");
-        // As it is now, where the file can't be read.
+        // If the file is unreadable, the current ACL is used.
         assertThat(aofLosses(file("appendonly yes", "aclfile missing.acl"), "7.0.15"))
                 .anyMatch(problem -> problem.code() == ProblemCode.REDIS_AOF_DROPS_TRANSACTIONS);
     }
@@ -81,7 +81,7 @@ class RedisConfigFileTest {
                 .contains(": app.", "ACL SAVE");
     }
 
-    /** It is often for the server's user only. How the server starts is known without it. */
+    /** The ACL file is often readable only by the server's user. The other startup settings do not depend on it. */
     @Test
     void unreadableAclFileDoesNotHideOtherSettings() throws IOException {
         RedisConfigFile file = file("replicaof 127.0.0.1 1", "aclfile missing.acl");

@@ -16,7 +16,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.junit.jupiter.api.Test;
 
-/** Agents log in at the servers of other hosts, to see whether a replica could: one that was broken into may answer anything. */
+/** Connectivity checks log in to servers on other hosts, and a compromised server can respond with anything. */
 class RedisReplyFuzzTest {
     private static final List<String[]> COMMANDS = List.of(
             new String[] {"AUTH", "repl", "secret"},
@@ -44,7 +44,7 @@ class RedisReplyFuzzTest {
                         "-NOAUTH Authentication required.\r\n-NOAUTH x\r\n-DENIED\r\n",
                         ":12\r\n$-1\r\n*2\r\n$1\r\na\r\n*-1\r\n",
                         "%1\r\n+a\r\n#t\r\n~1\r\n,1.5\r\n_\r\n=5\r\ntxt:a\r\n",
-                        // These took all memory, or a call for each list, until they were refused.
+                        // Without size and depth limits, these exhaust the heap or the stack.
                         "$2000000000\r\n",
                         "*1000000000\r\n",
                         "*1\r\n".repeat(10_000))
@@ -64,7 +64,7 @@ class RedisReplyFuzzTest {
         }
     }
 
-    /** A server that says this and hangs up. */
+    /** Replays the given bytes and then closes the connection. */
     private static final class CannedSocket extends Socket {
         private final InputStream responses;
 
@@ -84,7 +84,7 @@ class RedisReplyFuzzTest {
 
         @Override
         public void setSoTimeout(int millis) {
-            // Nothing is waited for.
+            // Reads never block.
         }
 
         @Override

@@ -21,7 +21,7 @@ class ReplicationErrorCounterTest {
     @Test
     void onlyFullResyncClearsErrors() {
         assertThat(unresolved(OWN, "", 3)).isEqualTo(3);
-        // It goes on with what it has, under a new primary.
+        // Partial resync from a new primary.
         assertThat(unresolved(OTHER, OWN, 3)).isEqualTo(3);
         assertThat(unresolved(OWN, "", 3)).isZero();
         assertThat(unresolved(OWN, "", 4)).isEqualTo(1);

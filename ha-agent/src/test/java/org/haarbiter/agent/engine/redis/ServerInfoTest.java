@@ -12,7 +12,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.PositionKind;
 import org.junit.jupiter.api.Test;
 
-/** With what Redis 7.0.15 has said. */
+/** The samples come from Redis 7.0.15. */
 class ServerInfoTest {
 
     private static String fixture(String name) throws IOException {
@@ -39,7 +39,7 @@ class ServerInfoTest {
         assertThat(info.replicas()).hasSize(1);
         assertThat(info.syncReplicaCount(10)).isEqualTo(1);
         assertThat(info.clients().max()).isEqualTo(10_000);
-        // One connection of a client, one of the replica.
+        // One client connection and one replica connection.
         assertThat(info.clients().connected()).isEqualTo(2);
         assertThat(info.position())
                 .isEqualTo(info.history().id() + ":" + info.history().offset());
@@ -83,7 +83,10 @@ class ServerInfoTest {
                 .isEqualTo("ab".repeat(20) + ":1");
     }
 
-    /** It no longer counts its own history then, though it still names it, and has it until the copy is loaded. */
+    /**
+     * During a full resync the replica still reports its old replication ID and keeps the old data, but the position is
+     * no longer valid.
+     */
     @Test
     void fullResyncDiscardsOldPosition() {
         String base = "role:slave\nmaster_host:10.0.1.21\nmaster_port:6379\nmaster_link_status:down\n"
@@ -102,14 +105,14 @@ class ServerInfoTest {
         String memory = "role:slave\nused_memory:1300\nmem_clients_normal:%d\nmaxmemory:1000\nmaxmemory_policy:%s\n";
         ServerInfo small = ServerInfo.parse(memory.formatted(0, "allkeys-lru"));
         assertThat(small.isReplicaOverLimit()).isTrue();
-        // What its source sends it isn't data yet.
+        // The replication buffer does not count as data.
         assertThat(ServerInfo.parse(memory.formatted(300, "noeviction")).isReplicaOverLimit())
                 .isFalse();
         assertThat(ServerInfo.parse(memory.formatted(100, "noeviction")).outOfMemory())
                 .isTrue();
         assertThat(ServerInfo.parse(memory.formatted(100, "allkeys-lru")).outOfMemory())
                 .isFalse();
-        // A primary lets keys go, and one that takes a copy holds two.
+        // A primary evicts keys, and a replica in a full resync holds two data sets.
         assertThat(ServerInfo.parse(memory.formatted(0, "allkeys-lru").replace("slave", "master"))
                         .isReplicaOverLimit())
                 .isFalse();

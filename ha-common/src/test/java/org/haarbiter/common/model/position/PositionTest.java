@@ -22,7 +22,7 @@ class PositionTest {
                 .hasToString(A + ":1-5," + B + ":7");
     }
 
-    /** Or whoever reads it again would refuse it, and a limit of what comes in would be none of what is kept. */
+    /** Otherwise the printed form could exceed the input limit, and parsing it again would fail. */
     @Test
     void printedGtidSetIsNoLongerThanInput() {
         String tagged = A + ":1-11:e42:1-2:f:3," + B + ":f:7";
@@ -160,7 +160,7 @@ class PositionTest {
         Position primary = PositionKind.MARIADB_GTID.parse("0-1-1000,5-1-3");
         assertThat(primary.countAheadOf(PositionKind.MARIADB_GTID.parse("0-1-990,5-1-3")))
                 .isEqualTo(10);
-        // Another line of the history: how much of it is common can't be seen.
+        // The histories have diverged, and the positions do not show their common part.
         assertThat(primary.countAheadOf(PositionKind.MARIADB_GTID.parse("0-2-1500,5-1-1")))
                 .isEqualTo(3);
     }
@@ -173,14 +173,14 @@ class PositionTest {
     void detectsReusedSequenceNumberFromOlderGtids() {
         Position original = PositionKind.MARIADB_GTID.parse("0-1-363,0-2-362");
         Position rewritten = PositionKind.MARIADB_GTID.parse("0-1-387,0-2-360");
-        assertThat(rewritten.covers(original)).as("by the newest number alone").isTrue();
+        assertThat(rewritten.covers(original)).as("comparing only the latest sequence number").isTrue();
         assertThat(original.conflictsWith(rewritten)).hasToString("0-2-362");
         assertThat(original.conflictsWith(PositionKind.MARIADB_GTID.parse("0-1-387"))
                         .isEmpty())
-                .as("a server provisioned from a backup doesn't know who wrote before")
+                .as("a server provisioned from a backup has no writer history")
                 .isTrue();
         assertThat(mysql(A + ":1-5").conflictsWith(mysql(A + ":1-3")).isEmpty())
-                .as("sets of numbers are compared whole")
+                .as("GTID sets are compared in full")
                 .isTrue();
     }
 

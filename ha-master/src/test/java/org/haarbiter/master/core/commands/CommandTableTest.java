@@ -14,7 +14,7 @@ import org.haarbiter.common.api.AdminCommandBinder;
 import org.junit.jupiter.api.Test;
 
 class CommandTableTest {
-    /** What each field of the acts may hold. */
+    /** A sample value for each command field. */
     private static final Map<String, String> SAMPLES = new TreeMap<>(Map.of(
             "site", "{\"name\":\"north\",\"parallel\":4}",
             "changes", "[{\"member\":\"x\",\"from\":\"a:1\",\"to\":\"b:1\"}]",
@@ -27,7 +27,7 @@ class CommandTableTest {
                             + "\"timeoutMillis\":500,\"rise\":1,\"fall\":1},\"loads\":{},\"endpoints\":{\"a\":{\"address\":\"10.0.0.1\","
                             + "\"site\":\"\",\"weight\":1,\"order\":0,\"capacity\":0}}}"));
 
-    /** Of every act that there is; whoever adds one and forgets this finds it here. */
+    /** Covers every command type, so that a new one without a handler fails here. */
     @Test
     void handlesEveryCommandExceptMasterAndDnsRepairCommands() throws Exception {
         ObjectMapper json = new ObjectMapper();

@@ -3,7 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** Groups of endpoints as people would set them, for tests. */
+/** Builds endpoint groups for tests. */
 public final class EndpointGroupFixture {
     public static final EndpointCheck CHECK =
             new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", false, 1_000, 500, 2, 3);
@@ -28,7 +28,7 @@ public final class EndpointGroupFixture {
         return this;
     }
 
-    /** The address ends with as many as there are then. */
+    /** Adds an endpoint whose address ends with the new endpoint count. */
     public EndpointGroupFixture with(String name, String site, int weight, int order, long capacity) {
         endpoints.put(
                 name,
@@ -50,17 +50,17 @@ public final class EndpointGroupFixture {
         return with(name, site, 1, 0, 0);
     }
 
-    /** As a person would ask for it. */
+    /** The group as an operator would submit it. */
     public EndpointGroup desired(String name) {
         return new EndpointGroup(name, 5, mode, minHealthy, CHECK, loads, 0, 0, endpoints);
     }
 
-    /** As it is once it was set, at log index 1. */
+    /** The group after it was committed at log index 1. */
     public EndpointGroup build() {
         return desired("web").mergedWith(null, 1, 0);
     }
 
-    /** As it is once the masters have found those healthy and all others unhealthy. */
+    /** The group after the masters found the given endpoints healthy and all others unhealthy. */
     public EndpointGroup withHealthy(String... healthy) {
         return withHealthy(build(), healthy);
     }

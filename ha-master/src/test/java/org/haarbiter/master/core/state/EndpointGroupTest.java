@@ -24,7 +24,7 @@ class EndpointGroupTest {
         return group.addresses(NO_REGIONS).getOrDefault("", List.of());
     }
 
-    // Who is served
+    // Serving endpoints
 
     @Test
     void newGroupServesAllEndpointsUntilChecked() {
@@ -81,7 +81,7 @@ class EndpointGroupTest {
 
         EndpointGroup swapped =
                 new EndpointGroupFixture().with("b").with("a").desired("web").mergedWith(before, 8, 8);
-        // Both have each other's address now. Nobody was looked at there: better those than nobody.
+        // The endpoints have swapped addresses and neither has been checked, so both are served.
         assertThat(swapped.endpoints().values())
                 .allSatisfy(
                         endpoint -> assertThat(endpoint.state().health()).isEqualTo(CheckedEndpoint.Health.UNCHECKED));
@@ -121,7 +121,7 @@ class EndpointGroupTest {
         assertThat(EndpointGroupFixture.withHealthy(after, "b").served()).containsExactly("b");
     }
 
-    // By hand
+    // Manual overrides
 
     @Test
     void drainedEndpointIsExcludedUntilUndrained() {
@@ -143,7 +143,7 @@ class EndpointGroupTest {
         assertThat(EndpointGroupFixture.withHealthy(overridden, "b").served()).containsExactly("a");
         assertThat(EndpointGroupFixture.withHealthy(overridden, "b", "c").served())
                 .containsExactly("a", "c");
-        // Nobody is fit but the one that is held in.
+        // Only the endpoint that is overridden as up is eligible.
         assertThat(EndpointGroupFixture.withHealthy(overridden).served()).containsExactly("a");
         assertThat(EndpointGroupFixture.withHealthy(overridden, "b")
                         .withOverride("a", null)
@@ -193,7 +193,7 @@ class EndpointGroupTest {
         assertThat(after.problem()).contains("at least one must not be drained or forced down");
     }
 
-    // What the name holds
+    // DNS answers
 
     @Test
     void firstModeResolvesToLowestOrder() {
@@ -240,7 +240,7 @@ class EndpointGroupTest {
         assertThat(healthy.capacityProblems()).isEmpty();
         assertThat(healthy.perMille().get("north")).isEqualTo(Map.of("n-a", 500, "n-b", 500));
 
-        // One of two is left in the north: it holds 400 of 600, and the south has room for 200 beside its own 300.
+        // One of two is left in the north. It takes 400 of 600, and the south has capacity for 200 besides its own 300.
         EndpointWeights degraded = EndpointWeights.of(fixture.withHealthy("n-a", "s-a"), REGIONS);
         assertThat(degraded.perMille().get("north")).isEqualTo(Map.of("n-a", 666, "s-a", 333));
         assertThat(degraded.perMille().get("south")).isEqualTo(Map.of("s-a", 1000));
@@ -253,7 +253,8 @@ class EndpointGroupTest {
                 .containsEntry("north", List.of("10.0.0.1", "10.0.0.3"))
                 .containsEntry("south", List.of("10.0.0.3"));
 
-        // The north is lost: its 600 don't fit where 300 of 500 are taken, whichever region is asked about first.
+        // The north is down. Its 600 do not fit into a site with 300 of 500 in use, whichever region is evaluated
+        // first.
         EndpointWeights siteLost = EndpointWeights.of(fixture.withHealthy("s-a"), REGIONS);
         assertThat(siteLost.perMille().get("north")).isEqualTo(Map.of("s-a", 1000));
         assertThat(siteLost.capacityProblems())
@@ -321,7 +322,7 @@ class EndpointGroupTest {
                 .isEqualTo(Map.of("a", 500, "b", 500));
     }
 
-    // What can't be set
+    // Validation
 
     @Test
     void invalidGroupIsRejectedWithSettingAndValue() {

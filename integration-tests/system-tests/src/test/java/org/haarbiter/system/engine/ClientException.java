@@ -1,6 +1,6 @@
 package org.haarbiter.system.engine;
 
-/** What a client gets that isn't served: it is refused, cut off, or has waited in vain. */
+/** A client request failed: it was rejected, disconnected or timed out. */
 final class ClientException extends Exception {
     private static final long serialVersionUID = 1L;
 

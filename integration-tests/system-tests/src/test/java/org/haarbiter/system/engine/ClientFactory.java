@@ -3,15 +3,15 @@ package org.haarbiter.system.engine;
 import java.util.Set;
 import org.haarbiter.testkit.DatabaseServer;
 
-/** How an application reaches the servers of an engine. */
+/** Creates application connections to an engine's servers. */
 interface ClientFactory<S extends DatabaseServer> {
 
     /** One connection of an application. */
     interface Client extends AutoCloseable {
         /**
-         * Adds a row.
+         * Inserts a row.
          *
-         * @param waitForReplica waits until a replica has it, where the server doesn't do so by itself
+         * @param waitForReplica whether to wait until a replica has it, if the server does not wait automatically
          */
         void write(long id, boolean waitForReplica) throws ClientException;
 
@@ -21,6 +21,6 @@ interface ClientFactory<S extends DatabaseServer> {
 
     Client connect(S server) throws ClientException;
 
-    /** All rows, whether or not it takes writes. */
+    /** All rows on the server, whether or not it is writable. */
     Set<Long> rows(S server);
 }

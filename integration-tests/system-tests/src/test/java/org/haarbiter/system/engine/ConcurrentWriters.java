@@ -12,7 +12,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
 
-/** Clients of one server, each on one connection of its own, that insert until they are refused or stopped. */
+/** Clients of one server, each with its own connection, that insert rows until they are rejected or stopped. */
 final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable {
     private final List<Thread> threads = new ArrayList<>();
     private final List<ClientFactory.Client> connections = new ArrayList<>();
@@ -21,12 +21,12 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
     private volatile boolean stopped;
     private volatile long pauseNanos;
 
-    /** Each row that the server said yes to, with the time of the answer. */
+    /** The acknowledged rows, with the time of each acknowledgement. */
     final Map<Long, Long> acknowledged = new ConcurrentHashMap<>();
 
     private final AtomicLong lastSentNanos = new AtomicLong(Long.MIN_VALUE);
 
-    /** When each client's connection ended or refused it. */
+    /** When each client was disconnected or rejected. */
     final Map<Integer, Long> stoppedAt = new ConcurrentHashMap<>();
 
     ConcurrentWriters(EngineNode<S> node, int clients, long firstId) throws ClientException {
@@ -38,7 +38,7 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
         connections.forEach(this::start);
     }
 
-    /** One more client. */
+    /** Adds a client. */
     void add(EngineNode<S> node) throws ClientException {
         ClientFactory.Client connection = node.connect();
         connections.add(connection);
@@ -68,7 +68,7 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
         }
     }
 
-    /** Each client waits so long after a write, so that a server that comes later can catch up with them. */
+    /** Makes each client pause after every write, so that a replica that joins later can catch up. */
     ConcurrentWriters<S> withPause(int millis) {
         pauseNanos = millis * 1_000_000L;
         return this;
@@ -88,7 +88,10 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
         }
     }
 
-    /** When the last of the writes was sent that were acknowledged: no client that is kept waiting for a processor makes it later. */
+    /**
+     * When the last acknowledged write was sent. Unlike the acknowledgement time, this does not depend on client
+     * scheduling.
+     */
     long lastSentNanos() {
         return lastSentNanos.get();
     }
@@ -112,7 +115,7 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
             try {
                 connection.close();
             } catch (ClientException e) {
-                // The test has ended this connection's server.
+                // The test has stopped this connection's server.
                 assertThat(connection).isNotNull();
             }
         }

@@ -33,13 +33,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What people and crashes leave behind in clusters of a single node; whole groups are in {@code ElasticsearchIT}. */
+/** Tests single-node clusters after crashes and manual changes. {@code ElasticsearchIT} covers whole groups. */
 @Tag("servers")
 class ElasticsearchEngineIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(10);
 
-    /** What Elasticsearch makes of the index {@code app-writes-1} when it is rolled over. */
+    /** The name that a rollover of {@code app-writes-1} produces. */
     private static final String ROLLED_OVER = "app-writes-000002";
 
     private static final String ROLLED_OVER_BODY = """
@@ -130,16 +130,19 @@ class ElasticsearchEngineIT {
                 assertThat(configuration(node).findValues("aliases"))
                         .as("after a promotion and a fence")
                         .isEqualTo(fencedIndices.findValues("aliases"));
-                // A drain that outlasts the lease meets the fence, and finds its work done.
+                // A drain that outlasts the lease overlaps the fence, and finds nothing left to do.
                 engine.drain(COMMAND_TIMEOUT);
-                // Refused where the aliases had stayed open behind the order.
+                // This would be rejected if the aliases had stayed writable.
                 engine.promote(new PromoteRequest(2, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);
             }
         }
     }
 
-    /** Acknowledged writes are gone with a crash, an index was made on the primary only, and the newest one takes the writes. */
+    /**
+     * Covers acknowledged writes lost in a crash, an index that exists only on the primary, and the choice of the write
+     * index.
+     */
     @Test
     void detectsBackupThatDiffersFromPrimary() throws IOException, EngineException {
         ServerSpec primarySpec = ServerSpec.of("es-primary", new HostPort("127.0.216.2", 24_320), 1, workDir);
@@ -218,7 +221,7 @@ class ElasticsearchEngineIT {
                                 .at("/" + ROLLED_OVER + "/aliases/" + ElasticsearchCluster.WRITE_ALIAS
                                         + "/is_write_index")
                                 .asBoolean())
-                        .as("the newest index takes the writes")
+                        .as("the newest index is the write index")
                         .isTrue();
             }
         }

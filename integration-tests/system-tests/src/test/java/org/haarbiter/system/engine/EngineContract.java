@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What every engine must do, on real servers. Prints how long the steps of a failover took. */
+/** The contract of every engine, on real servers. Prints the duration of each failover step. */
 abstract class EngineContract<S extends DatabaseServer> {
     static final int HUNG_MILLIS = 300;
     static final Duration REBUILD_TIMEOUT = Duration.ofSeconds(90);
@@ -52,14 +52,14 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     abstract ReplicatedGroup<S> startGroup(Path directory, List<HostPort> addresses) throws Exception;
 
-    /** An engine beside the server, with this password. */
+    /** Creates an engine for the server that logs in with this password. */
     abstract Engine newEngine(S server, String password);
 
     abstract ClientFactory<S> clientFactory();
 
     abstract String addressPrefix();
 
-    /** How many acknowledgements commits of a lossless group wait for by the server's own settings. */
+    /** The number of acknowledgements that the server's own settings require in a lossless group. */
     abstract int requiredAcks();
 
     final EngineNode<S> newNode(S server, Engine engine) {
@@ -95,7 +95,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         }
     }
 
-    /** The first is the open primary; the others follow and acknowledge. */
+    /** Starts a writable primary (the first server) and sync replicas. */
     void startLosslessGroup(int count) throws Exception {
         startNodes(count);
         EngineNode<S> primary = nodes.get(0);
@@ -152,7 +152,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
         node.engine.drain(EngineNode.TIMEOUT);
         assertThat(node.probe().writable()).isFalse();
-        // Asked for twice, it finds its work done.
+        // Draining is idempotent.
         assertThat(Objects.requireNonNull(node.engine.drain(EngineNode.TIMEOUT)).received())
                 .isEqualTo(node.probe().received());
         assertThatThrownBy(() -> node.write(2)).isInstanceOf(ClientException.class);
@@ -183,7 +183,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         node.write(1);
     }
 
-    /** Keeps the server from refusing writes, until it is closed. */
+    /** Keeps the server from becoming read-only until the result is closed. */
     abstract AutoCloseable blockDrain(S server) throws Exception;
 
     @Test
@@ -297,7 +297,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(unauthenticated.probe().state()).isEqualTo(ServerState.UNKNOWN);
     }
 
-    /** What the statement begins with that gives the agent's account its rights. */
+    /** The start of the statement that grants the agent's privileges. */
     abstract String grantStatementPrefix();
 
     @Test
@@ -307,7 +307,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         EngineNode<S> source = nodes.get(0);
         EngineNode<S> node = nodes.get(1);
         HostPort sourceAddress = source.server.address();
-        // One that is fenced takes the account as well.
+        // A fenced server accepts the account too.
         assertThat(node.engine.checkConnectivity(sourceAddress, EngineNode.TIMEOUT))
                 .isNull();
         source.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
@@ -360,7 +360,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         startNodes(1);
         S server = nodes.get(0).server;
         applyUnsafeSetting(server);
-        // A second agent beside the same server would have a problem of its own: the port for copies is taken.
+        // A second agent for the same server would also report that the backup port is in use.
         nodes.remove(0).close();
         EngineNode<S> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.add(newAgent);
@@ -374,7 +374,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     abstract void applyUnsafeSetting(S server) throws Exception;
 
-    /** What is said of it. */
+    /** The expected message for the unsafe setting. */
     abstract String unsafeSettingMessage();
 
     private static void connectOneMore(EngineNode<?> node, List<ClientFactory.Client> clients) {
@@ -401,7 +401,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                     })
                     .isInstanceOf(ClientException.class);
             Observation full = node.await("it rejects clients", obs -> {
-                // The agent's own sessions come and go: what they leave free is taken, too.
+                // The agent's own sessions come and go, so take any slot that they free.
                 connectOneMore(node, clients);
                 return obs.state() == ServerState.REJECTING;
             });
@@ -444,7 +444,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                 long start = System.nanoTime();
                 Observation sealResult = Objects.requireNonNull(replica.engine.seal(EngineNode.TIMEOUT));
                 printDuration("seal", start, System.nanoTime());
-                // What the seal itself saw is final: a look after it finds the same position.
+                // The sealed position is final, so a later probe returns the same one.
                 assertThat(sealResult.receiving()).isFalse();
                 assertThat(sealResult.received()).isEqualTo(replica.probe().received());
             }
@@ -476,7 +476,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         }
     }
 
-    /** Gives the order again until it shows, as the agent does. */
+    /** Repeats the command until it takes effect, as the agent does. */
     final void awaitReplicating(EngineNode<S> replica, EngineNode<S> source) throws Exception {
         long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
         while (true) {
@@ -484,7 +484,7 @@ abstract class EngineContract<S extends DatabaseServer> {
             if (obs.receiving() && source.server.address().equals(obs.source())) {
                 return;
             }
-            assertThat(System.nanoTime()).as("following, last seen: %s", obs).isLessThan(deadline);
+            assertThat(System.nanoTime()).as("replicating, last seen: %s", obs).isLessThan(deadline);
             TimeUnit.MILLISECONDS.sleep(5);
             replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
         }
@@ -507,7 +507,7 @@ abstract class EngineContract<S extends DatabaseServer> {
             long fencedAt = System.nanoTime();
             printDuration("fence under load", start, fencedAt);
             writers.awaitStopped();
-            assertThat(writers.lastSentNanos()).as("sent, and acknowledged").isLessThan(fencedAt);
+            assertThat(writers.lastSentNanos()).as("send time of the last acknowledged write").isLessThan(fencedAt);
             assertThat(primary.probe().writable()).isFalse();
             assertThatThrownBy(() -> primary.write(2_000_000)).isInstanceOf(ClientException.class);
         }
@@ -531,7 +531,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         }
         Observation after = primary.probe();
         assertThat(after.writable()).isFalse();
-        // What waited is in its log: a position without it would be taken for a part of the new primary's history.
+        // The waiting commits are in its log. A position without them would be mistaken for a prefix of the new
+        // primary's history.
         if (!sealUnlessKilled(primary)) {
             primary.server.awaitExit(EngineNode.TIMEOUT);
             primary.server.start();
@@ -565,12 +566,15 @@ abstract class EngineContract<S extends DatabaseServer> {
         }
     }
 
-    /** Nobody acknowledges any more: all clients come to wait, one of them for a write that no replica has received. */
+    /**
+     * Stops all acknowledgements, so that every client blocks. One of them waits for a write that no replica has
+     * received.
+     */
     private void blockCommits(ConcurrentWriters<S> writers, EngineNode<S> primary, EngineNode<S> onlyReplica)
             throws Exception {
         onlyReplica.engine.seal(EngineNode.TIMEOUT);
         primary.await("no sync replica", obs -> obs.syncReplicas() == 0);
-        // The others' last writes may have come in before the seal, and only the answer to them not gone out.
+        // The replica may have received the other clients' last writes before the seal, without acknowledging them.
         writers.add(primary);
         long quietSince = System.nanoTime();
         while (System.nanoTime() - Math.max(quietSince, writers.lastAcknowledgedNanos()) < 300_000_000L) {
@@ -589,11 +593,11 @@ abstract class EngineContract<S extends DatabaseServer> {
             fence(primary);
             writers.awaitStopped();
         }
-        // Clients, and replicas, are cut off: nobody attaches before writes are open.
+        // Clients and replicas are disconnected, and none may attach before writes are enabled.
         long start = System.nanoTime();
         primary.engine.promote(new PromoteRequest(1, "", requiredAcks()), () -> true, EngineNode.TIMEOUT);
         printDuration("enabling writes again with commits that wait", start, System.nanoTime());
-        // What waited is let go now, and with it a fence's read-only that still waited for it.
+        // This releases the waiting commits, and with them any read-only change of a fence that was queued behind them.
         replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(replica, primary);
         primary.write(2_000_000);
@@ -619,9 +623,9 @@ abstract class EngineContract<S extends DatabaseServer> {
             primary.server.thaw();
             replica.await("everything applied", obs -> obs.applied().equals(obs.received()));
             assertThat(replica.probe().received()).isEqualTo(sealed.received());
-            // Each client may still get the one answer that was under way.
+            // Each client may still receive one in-flight acknowledgement.
             assertThat((long) writers.acknowledged.size()).isLessThanOrEqualTo(before + 4);
-            replica.await("all that was acknowledged", obs -> rows(replica).containsAll(writers.acknowledged.keySet()));
+            replica.await("all acknowledged rows", obs -> rows(replica).containsAll(writers.acknowledged.keySet()));
             fence(primary);
             writers.awaitStopped();
         }
@@ -641,14 +645,14 @@ abstract class EngineContract<S extends DatabaseServer> {
         awaitRow(second, 1);
         second.await("contact with the source", obs -> obs.sourceLastSeenMillis() >= 0 && obs.lagMillis() == 0);
 
-        // From nothing: the third forgets what a DBA has told it.
+        // Start without a source: the third server drops the replication settings that a DBA made.
         third.engine.finishPromotion(EngineNode.TIMEOUT);
         assertThat(third.probe().source()).isNull();
         third.engine.follow(new FollowRequest(first.server.address(), false), EngineNode.TIMEOUT);
         third.await("receiving", Observation::receiving);
         awaitRow(third, 1);
 
-        // Chained under the second, then acknowledging.
+        // First a chained replica of the second server, then a sync replica.
         third.engine.follow(new FollowRequest(second.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(third, second);
         first.write(2);
@@ -656,7 +660,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(third.probe().problems()).isEmpty();
         assertThatThrownBy(() -> third.write(3)).isInstanceOf(ClientException.class);
 
-        // A planned switch: the candidate receives until it opens, and no longer; the old primary follows it.
+        // A switchover: the candidate replicates until it becomes writable, and the old primary then replicates from
+        // it.
         Observation drained = Objects.requireNonNull(first.engine.drain(EngineNode.TIMEOUT));
         assertThat(drained.writable()).isFalse();
         String target = drained.received();
@@ -686,7 +691,10 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(second.probe().requiredAcks()).isEqualTo(1);
     }
 
-    /** The first was the primary and has rows 101 to 107 beyond the second, which is the primary now and has row 200. */
+    /**
+     * The first server is a former primary with errant rows 101 to 107. The second is the current primary and has row
+     * 200.
+     */
     void startDivergedGroup() throws Exception {
         startNodes(2);
         EngineNode<S> oldPrimary = nodes.get(0);
@@ -712,7 +720,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         primary.write(200);
     }
 
-    /** Between the writes of which the surplus consists. */
+    /** Runs between the errant writes. */
     abstract void betweenErrantWrites(S server) throws Exception;
 
     @Test
@@ -738,7 +746,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                     .isEqualTo("rw-------");
         }
 
-        // Asked again, also when the primary has gone on meanwhile.
+        // The export is repeatable, even after the primary has advanced.
         nodes.get(1).write(201);
         assertThat(oldPrimary.engine.exportErrantTransactions(
                         nodes.get(1).probe().received(), directory, EngineNode.TIMEOUT))
@@ -766,7 +774,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         }
     }
 
-    /** Rows 101 to 107 are in it. */
+    /** Asserts that the export contains rows 101 to 107. */
     abstract void verifyExport(ErrantTransactions errant) throws Exception;
 
     abstract void breakExport(S server) throws Exception;
@@ -829,7 +837,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                         .isEmpty())
                 .isTrue();
 
-        // It is a member like any other: it can be switched to.
+        // The rebuilt member can be promoted like any other.
         primary.engine.drain(EngineNode.TIMEOUT);
         oldPrimary.engine.promote(new PromoteRequest(3, primary.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
         oldPrimary.engine.finishPromotion(EngineNode.TIMEOUT);
@@ -839,7 +847,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         awaitRow(primary, 1_000_000);
     }
 
-    /** As an agent with a valid permission closes its server: one that is merely slow isn't killed. */
+    /** Fences the server as an agent with a valid lease does, so a server that is merely slow is not killed. */
     static void fence(EngineNode<?> node) {
         long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
         try {
@@ -849,7 +857,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         }
     }
 
-    /** Looks at the server all the time, as an agent does. */
+    /** Probes the server continuously, as an agent does. */
     static final class BackgroundProber implements AutoCloseable {
         final Thread thread;
         private volatile boolean stopped;
@@ -878,16 +886,16 @@ abstract class EngineContract<S extends DatabaseServer> {
         }
     }
 
-    /** The data is dropped before the copy begins; else the copy is made beside it. */
+    /** Whether a rebuild drops the old data first, instead of copying alongside it. */
     abstract boolean rebuildDropsDataFirst();
 
-    /** Makes a copy take so long that somebody can die in the middle. */
+    /** Slows the rebuild enough for a process to be killed in the middle of it. */
     abstract void slowDownRebuild(EngineNode<S> recipient, EngineNode<S> donor) throws Exception;
 
-    /** With data of which a copy takes a while: 64 MB. */
+    /** Adds 64 MB of data, so that a rebuild takes a while. */
     abstract void fill(S server) throws Exception;
 
-    /** The same server, with another engine beside it: the agent is started again and still knows. */
+    /** Creates a new engine for the same server. The restarted agent must still know that the rebuild failed. */
     private EngineNode<S> restartAgentAfterFailedRebuild(EngineNode<S> oldPrimary, EngineNode<S> donor) {
         Observation after = oldPrimary.await("a probe that confirms it", Observation::rebuilding);
         assertThat(after.problems().get(0))
@@ -906,7 +914,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         return newAgent;
     }
 
-    /** With the children that the server has started: one of them may be sending the copy. */
+    /** Also kills the server's child processes, because one of them may be sending the data. */
     private void killHost(S server) {
         List<ProcessHandle> children =
                 ProcessHandle.of(server.pid()).orElseThrow().descendants().toList();
@@ -926,7 +934,7 @@ abstract class EngineContract<S extends DatabaseServer> {
             assertThatThrownBy(() -> oldPrimary.engine.rebuild(
                             donor.server.address(),
                             (stage, done, total) -> {
-                                // At once: what is on its way by then may be the rest.
+                                // Kill immediately, because the data in flight may already be the remainder.
                                 if (done > 0 && killedAt.compareAndSet(0, System.nanoTime())) {
                                     killHost(donor.server);
                                 }

@@ -11,12 +11,15 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.Polling;
 
-/** A server with an engine beside it. */
+/** A server and its engine. */
 final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofSeconds(40);
     private static final Duration POLL_PROBE_TIMEOUT = Duration.ofMillis(100);
 
-    /** For one look that decides: on a crowded machine an answer takes longer than an agent would wait. */
+    /**
+     * For probes whose result is asserted. On an overloaded machine a response can take longer than an agent would
+     * wait.
+     */
     private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
 
     record ExitEvent(String instance, String evidence, long nanos) {}
@@ -27,7 +30,7 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
 
     private final ClientFactory<S> clientFactory;
 
-    /** Its group is lossless: writes are waited for. */
+    /** Whether writes wait for a replica, as in a lossless group. */
     volatile boolean waitForReplica;
 
     EngineNode(S server, Engine engine, ClientFactory<S> clientFactory) {
@@ -41,12 +44,12 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
         return observe(PROBE_TIMEOUT);
     }
 
-    /** One look at a time, whoever looks: an engine is observed by one thread. */
+    /** Synchronized, because an engine must be probed by one thread at a time. */
     private synchronized Observation observe(Duration timeout) {
         return engine.observe(timeout);
     }
 
-    /** A look that a running server hasn't answered repeats what was known before: it may be from before the order that is waited for. */
+    /** A probe that times out repeats the previous observation, which may predate the command being awaited. */
     Observation await(String description, Predicate<Observation> condition) {
         return Polling.await(description + " of " + server, TIMEOUT)
                 .pollInterval(Duration.ofMillis(1))

@@ -57,7 +57,10 @@ class MariadbEngineIT extends SqlContract {
         return ReplicatedGroup.mariadb(directory, addresses);
     }
 
-    /** The agent runs as the server's user: whoever has the right FILE reads the agent's key by SQL, unless the server is told where files are. */
+    /**
+     * The agent runs as the server's user, so an account with the FILE privilege can read the agent's key unless
+     * secure_file_priv is set.
+     */
     @Test
     void reportsAgentKeyReadableBySql() throws Exception {
         TlsSettings agentTls = new TestCa(workDir, "agents").issue("agent", "EC", "ip:127.0.0.1");
@@ -289,13 +292,13 @@ class MariadbEngineIT extends SqlContract {
         assertThat(rows(replica)).contains(77L).doesNotContain(4L);
     }
 
-    /** A race in the server, after a replica has hung up in the middle of its greeting. */
+    /** A race in the server, triggered when a replica disconnects during its handshake. */
     @Test
     void stuckDumpThreadBlocksReplicaOnlyBriefly() throws Exception {
         startLosslessGroup(2);
         EngineNode<SqlServer> primary = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
-        // As on a crowded host: a thread that is woken has to wait for its turn.
+        // As on an overloaded host, a thread that wakes up has to wait for a CPU.
         String pid = Long.toString(primary.server.pid());
         assumeTrue(succeeds("taskset", "-apc", "0", pid), "needs CPU 0");
         assertThat(succeeds("chrt", "-abp", "0", pid)).isTrue();
@@ -353,11 +356,14 @@ class MariadbEngineIT extends SqlContract {
         source.server.start();
         source.await("the old source", obs -> obs.state() == ServerState.RUNNING);
         source.engine.follow(new FollowRequest(replica.server.address(), true), EngineNode.TIMEOUT);
-        source.await("what was written since", obs -> rows(source).contains(4L));
+        source.await("the later writes", obs -> rows(source).contains(4L));
         assertThat(source.probe().eligibility().lostMillis()).isEqualTo(-1);
     }
 
-    /** {@code mariadb-dump --dump-slave} stops it for hours. The agent may be started again while the server applies what is left. */
+    /**
+     * {@code mariadb-dump --dump-slave} stops the applier for hours. The agent may restart while the server applies the
+     * backlog.
+     */
     @Test
     void replicaWithStoppedApplierKeepsReceivedTransactions() throws Exception {
         startReplicatingPair();
@@ -366,7 +372,7 @@ class MariadbEngineIT extends SqlContract {
         source.server.executeAsRoot("CREATE TABLE app.log (line LONGTEXT)");
         replica.await("the table", obs -> obs.applied().equals(source.probe().received()));
         replica.server.executeAsRoot("STOP SLAVE SQL_THREAD");
-        // More than the agent reads from the beginning.
+        // More than the agent reads from the start of the relay log.
         for (int i = 0; i < 6; i++) {
             source.server.executeAsRoot("INSERT INTO app.log VALUES (REPEAT('x', 14000000))");
         }
@@ -391,7 +397,7 @@ class MariadbEngineIT extends SqlContract {
         assertThat(rows(newAgent)).containsExactlyInAnyOrder(1L, 2L);
     }
 
-    /** The second server follows the first, and has its first row. */
+    /** The second server replicates from the first and has its first row. */
     private void startReplicatingPair() throws Exception {
         startNodes(2);
         EngineNode<SqlServer> source = nodes.get(0);
@@ -463,7 +469,7 @@ class MariadbEngineIT extends SqlContract {
     @Override
     void slowDownRebuild(EngineNode<SqlServer> recipient, EngineNode<SqlServer> donor) {}
 
-    /** As a kill leaves it that comes while the server drops its relay logs, which following another source makes it do. */
+    /** This state results from a kill while the server purges its relay logs, which it does when its source changes. */
     @Test
     void replicaWithMissingRelayLogsReplicatesAgain() throws Exception {
         startLosslessGroup(2);
@@ -502,7 +508,7 @@ class MariadbEngineIT extends SqlContract {
         try (EngineNode<SqlServer> misconfigured =
                 newNode(server, engine(settings(server, TestAccount.AGENT.password(), "true")))) {
             misconfigured.awaitState(ServerState.RUNNING);
-            // The limit is the only end of the wait for the server, and the copy must fit into it, on any machine.
+            // Only the timeout ends the wait for the server, and the backup must finish within it on any machine.
             String failure = "";
             for (Duration timeout = Duration.ofSeconds(12);
                     timeout.compareTo(REBUILD_TIMEOUT) < 0 && !failure.contains("does not respond after");
@@ -548,7 +554,7 @@ class MariadbEngineIT extends SqlContract {
         startDivergedGroup();
         EngineNode<SqlServer> oldPrimary = nodes.get(0);
         EngineNode<SqlServer> donor = nodes.get(1);
-        // The donor seems to be larger than any disk.
+        // Make the donor appear larger than any disk.
         Path sparseFile = donor.server.dataDir().resolve("undo-pretended");
         try (RandomAccessFile file = new RandomAccessFile(sparseFile.toFile(), "rw")) {
             file.setLength(1L << 43);
@@ -569,7 +575,7 @@ class MariadbEngineIT extends SqlContract {
         rebuildAgain(oldPrimary.server, donor);
     }
 
-    /** With an agent that was started again beside a server that doesn't run. */
+    /** Rebuilds with an agent that was restarted while its server is down. */
     private void rebuildAgain(SqlServer server, EngineNode<SqlServer> donor) throws Exception {
         EngineNode<SqlServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.set(0, newAgent);
@@ -585,7 +591,7 @@ class MariadbEngineIT extends SqlContract {
         }
     }
 
-    /** The end of a copy by mariadb-backup, or a copy that hangs there: nothing that was received can be applied. */
+    /** mariadb-backup blocks the applier at the end of a backup, and may hang there. */
     @Test
     void backupDoesNotBlockPromotion() throws Exception {
         startLosslessGroup(2);

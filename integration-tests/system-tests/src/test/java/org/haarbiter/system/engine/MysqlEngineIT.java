@@ -40,7 +40,7 @@ class MysqlEngineIT extends SqlContract {
     ReplicatedGroup<SqlServer> startGroup(Path directory, List<HostPort> addresses) throws IOException, SQLException {
         ReplicatedGroup<SqlServer> group = ReplicatedGroup.mysql(directory, addresses);
         for (SqlServer server : group.servers()) {
-            // Without it the agent can't end an applier that waits for the rest of a transaction.
+            // Without it the agent cannot kill an applier that waits for the rest of a transaction.
             server.executeAsRoot(
                     "SET SESSION sql_log_bin=0",
                     "SET GLOBAL super_read_only=0",
@@ -50,7 +50,7 @@ class MysqlEngineIT extends SqlContract {
         return group;
     }
 
-    /** A stopped server acknowledges whatever waits, but for what conf/mysql-stop.conf does first. */
+    /** On shutdown the server acknowledges all waiting commits, unless conf/mysql-stop.conf intervenes first. */
     @Test
     void stoppingPrimaryAcknowledgesNoUnreplicatedWrite() throws Exception {
         startLosslessGroup(2);
@@ -130,7 +130,7 @@ class MysqlEngineIT extends SqlContract {
         return new MysqlEngine(settings);
     }
 
-    /** As a server is set up that was meant to be a replica for ever. What mends it is run as it is told. */
+    /** The server is configured as a permanent replica. The test runs the reported remedy verbatim. */
     @Test
     void replicaIsPromotableOnceSemiSyncSourcePluginIsLoaded() throws Exception {
         startLosslessGroup(2);
@@ -149,7 +149,7 @@ class MysqlEngineIT extends SqlContract {
         assertThat(replica.probe().requiredAcks()).isEqualTo(1);
     }
 
-    /** A server that is told what to do about it has no problem any more. */
+    /** Applying each remedy clears its problem. */
     @Test
     void reportsManualChangesOnReplica() throws Exception {
         startLosslessGroup(2);
@@ -270,7 +270,7 @@ class MysqlEngineIT extends SqlContract {
         recipient.server.executeAsRoot("SET GLOBAL clone_max_data_bandwidth=12");
     }
 
-    /** Many have this setting; after a restart such a replica may lack what it had acknowledged. */
+    /** This setting is common. After a restart, such a replica may be missing transactions that it acknowledged. */
     @Test
     void detectsRelayLogRecovery() throws Exception {
         ServerSpec spec = ServerSpec.of("recovers", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)

@@ -7,7 +7,10 @@ import java.nio.charset.StandardCharsets;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.TestAccount;
 
-/** Runs {@code src/test/clients/py_mysql.py}, an application that keeps one PyMySQL connection until it is lost. One thread. */
+/**
+ * Runs {@code src/test/clients/py_mysql.py}, an application that keeps one PyMySQL connection until it is lost. Not
+ * thread-safe.
+ */
 final class PyMysqlClient implements AutoCloseable {
     private final Process process;
     private final BufferedWriter requests;

@@ -70,7 +70,7 @@ import redis.clients.jedis.params.SetParams;
  * format of ACL rules, built-in modules and the append-only file.
  */
 abstract class RedisContract extends EngineContract<RedisServer> {
-    /** Where a loaded machine may make a single one fail. */
+    /** For steps that can fail once on a loaded machine. */
     private static final int MAX_ATTEMPTS = 5;
 
     private static final String ROWS = "writes";
@@ -81,7 +81,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         return ReplicatedGroup.redis(directory, addresses, program());
     }
 
-    /** What the servers run. */
+    /** The server binary under test. */
     abstract ServerBinaries.Program program();
 
     @Override
@@ -235,7 +235,10 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         }
     }
 
-    /** A write that is waited for is acknowledged once a replica has it: without WAIT Redis says yes to what it may lose. */
+    /**
+     * Uses WAIT to count a write as acknowledged only once a replica has it. Without WAIT, Redis acknowledges writes
+     * that it may lose.
+     */
     private record JedisClient(Jedis jedis) implements ClientFactory.Client {
         @Override
         public void write(long id, boolean waitForReplica) throws ClientException {
@@ -276,7 +279,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         return UNKNOWN_HISTORY + ":5";
     }
 
-    /** A script of three seconds: until it ends the server answers nobody. */
+    /** Runs a three-second script, during which the server responds to no client. */
     @Override
     AutoCloseable blockDrain(RedisServer server) throws Exception {
         return runBusyScript(server, 3_000, false);
@@ -294,13 +297,14 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                     try (Jedis application = server.connect(TestAccount.APPLICATION, 60_000)) {
                         application.eval(text);
                     } catch (JedisException e) {
-                        // Whether it is killed is the test's business.
+                        // The caller checks whether the script was killed.
                         assertThat(e).isNotNull();
                     }
                 },
                 "script");
         thread.start();
-        // It runs once others get no answer, or are told that it does. A busy machine may leave one without.
+        // The script is running once other clients time out or get BUSY. A single timeout can also be caused by a busy
+        // machine.
         long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
         int misses = 0;
         while (misses < 2) {
@@ -343,7 +347,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
     @Override
     void betweenErrantWrites(RedisServer server) {}
 
-    /** The snapshot is one that a server can start with. */
+    /** A server can start from the exported snapshot. */
     @Override
     void verifyExport(ErrantTransactions errant) throws Exception {
         assertThat(errant.transactions()).isPositive();
@@ -390,7 +394,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
             for (int i = 0; i < 160; i++) {
                 root.set("large-" + i, i + large);
             }
-            // Copies are as large as the data, and a donor that is started again still has it.
+            // Keep the snapshot as large as the data, and persist it so that it survives a restart of the donor.
             root.configSet("rdbcompression", "no");
             root.save();
         }
@@ -420,8 +424,8 @@ abstract class RedisContract extends EngineContract<RedisServer> {
     void fenceAbortsReadOnlyScript() throws Exception {
         startNodes(1);
         EngineNode<RedisServer> node = nodes.get(0);
-        // Who doesn't obey within some 50 ms is killed, as it should be: beside other tests that happens to a server
-        // that would obey.
+        // A server that does not comply within about 50 ms is killed by design. Under test load that can hit a healthy
+        // server, so retry.
         for (int attemptsLeft = MAX_ATTEMPTS - 1;
                 !survivesFenceDuringScript(node) && attemptsLeft > 0;
                 attemptsLeft--) {
@@ -433,7 +437,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         assertThat(node.exits).isEmpty();
     }
 
-    /** Whether the server is still there after it was fenced while it ran a script. */
+    /** Whether the server survives being fenced while it runs a script. */
     private boolean survivesFenceDuringScript(EngineNode<RedisServer> node) throws Exception {
         node.server.configSet("busy-reply-threshold", "50");
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
@@ -467,7 +471,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         Observation empty = primary.awaitState(ServerState.RUNNING);
         assertThat(empty.writable()).isFalse();
         assertThat(empty.received()).isEmpty();
-        // Each replica has tried to receive from it again, and was refused.
+        // Each replica has tried to reconnect and was rejected.
         for (EngineNode<RedisServer> replica : nodes.subList(1, 3)) {
             Polling.await(replica.server + " logs NOMASTERLINK", EngineNode.TIMEOUT)
                     .pollInterval(Duration.ofMillis(5))
@@ -512,14 +516,14 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         EngineNode<RedisServer> primary = nodes.get(0);
         String settings = settings(primary);
         try (Jedis root = primary.server.connect(TestAccount.ROOT)) {
-            // What expires while it is drained must not make its history longer either.
+            // Keys that expire during the drain must not advance the offset either.
             root.set("short-lived", "x", SetParams.setParams().px(1_000));
         }
         try (ConcurrentWriters<RedisServer> writers = new ConcurrentWriters<>(primary, 8, 1).awaitAcknowledged(200)) {
             long start = System.nanoTime();
             Observation drained = Objects.requireNonNull(primary.engine.drain(EngineNode.TIMEOUT));
             printDuration("drain under load", start, System.nanoTime());
-            // No ping of the primary makes its history longer than what the replica can have.
+            // The primary's pings must not advance its offset beyond what the replica can receive.
             long pollStart = System.nanoTime();
             while (millisSince(pollStart) < 1_500) {
                 assertThat(primary.probe().received()).isEqualTo(drained.received());
@@ -543,7 +547,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         }
     }
 
-    /** The next primary would refuse them. */
+    /** The next primary would reject these clients. */
     @Test
     void reportsAccountAndConfigurationDrift() throws Exception {
         startNodes(2);
@@ -573,7 +577,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                                 .asString()
                                 .contains("AKE", "CONFIG SET notify-keyspace-events ''"));
 
-        // An agent without the right may not read accounts: nothing else is wrong then.
+        // An agent without the ACL permission cannot read accounts, and reports no other problem.
         nodes.remove(1).close();
         try (Jedis root = server.connect(TestAccount.ROOT)) {
             root.aclSetUser(TestAccount.AGENT.user(), "-acl|list");
@@ -595,7 +599,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 .config();
     }
 
-    /** Its primary logs them as it does itself; Redis reads them as the account default. */
+    /** Replicated transactions are logged like local ones, and Redis replays them as the default user. */
     @Test
     void transactionsSurviveRestart() throws Exception {
         List<ServerSpec> specs = new ArrayList<>();
@@ -629,13 +633,16 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 .hasSize(kept ? 0 : 1)
                 .allMatch(problem -> problem.remedy().contains("'" + RedisServer.DEFAULT_USER_ACL + "' into "));
 
-        // A whole copy brings them.
+        // A full resync transfers them.
         startReplication();
         awaitRow(nodes.get(1), 4);
         nodes.get(1).await("after the fix", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
     }
 
-    /** The restored file is from before a rewrite, and larger than the current one, so its size does not give it away. */
+    /**
+     * The restored file predates a rewrite and is larger than the current one, so its size does not reveal the
+     * rollback.
+     */
     @Test
     void detectsRestoredAppendOnlyFile() throws Exception {
         ServerSpec spec = ServerSpec.of("restored", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
@@ -686,7 +693,9 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         awaitReplicating(nodes.get(1), nodes.get(0));
     }
 
-    /** Of the replica, which had this row and the next by one transaction in its file. */
+    /**
+     * Writes this row and the next in one transaction, restarts the replica from its AOF, and returns its observation.
+     */
     private Observation writeAndRestartReplica(long row) throws Exception {
         EngineNode<RedisServer> replica = nodes.get(1);
         startReplication();
@@ -837,7 +846,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         }
     }
 
-    /** The position alone would have it go on where it was: whatever differs would stay. */
+    /** The matching position would allow a partial resync, which would keep any differences in the data. */
     @Test
     void rebuildForcesFullResyncEvenIfPositionMatches() throws Exception {
         startLosslessGroup(2);

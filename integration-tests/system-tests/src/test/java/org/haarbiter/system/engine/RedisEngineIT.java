@@ -62,7 +62,9 @@ class RedisEngineIT extends RedisContract {
         return "127.0.215.";
     }
 
-    /** Others go before it on its processor, as agents do that start on its host. It would have no turn for seconds. */
+    /**
+     * Higher-priority processes, such as agents starting on its host, would keep the server off the CPU for seconds.
+     */
     @Test
     void cpuStarvedServerIsFencedWithoutKill() throws Exception {
         startNodes(1);
@@ -80,7 +82,7 @@ class RedisEngineIT extends RedisContract {
                         new ProcessBuilder("taskset", "-c", "0", "bash", "-c", "while [ $SECONDS -lt 30 ]; do :; done")
                                 .start());
             }
-            // Who has just had a turn waits longest for the next.
+            // A process that has just run waits longest for its next time slice.
             client.getConnection().sendCommand(Protocol.Command.EVAL, "for i=1,1000000 do end", "0");
             client.getConnection().getMany(0);
             LockSupport.parkNanos(500_000_000);
@@ -101,7 +103,7 @@ class RedisEngineIT extends RedisContract {
         RedisServer server = node.server;
         node.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
         try (Jedis root = server.connect(TestAccount.ROOT)) {
-            // It answers after each kilobyte that it has read.
+            // The server responds after each kilobyte that it loads.
             root.configSet("rdbcompression", "no");
             for (int i = 0; i < 500; i++) {
                 root.set("k" + i, "v".repeat(1_100));
@@ -114,7 +116,7 @@ class RedisEngineIT extends RedisContract {
         server.addSetting("key-load-delay 40000");
         server.addSetting("loading-process-events-interval-bytes 1024");
         server.start();
-        // Until it gives its first answer nobody can tell that it reads.
+        // Loading cannot be detected until the server's first response.
         Observation starting = node.awaitState(ServerState.STARTING);
         assertThat(starting.instance()).isNotEmpty().isNotEqualTo(before.instance());
         assertThat(starting.detail()).contains("loading its data");
@@ -178,7 +180,7 @@ class RedisEngineIT extends RedisContract {
                                 .contains("ACL SETUSER " + TestAccount.AGENT.user() + " +client|kill"));
     }
 
-    /** Accounts aren't replicated, so that of replicas may be another on the server that takes over. */
+    /** Accounts are not replicated, so the replication account may differ on the promoted server. */
     @Test
     void reportsReplicationAccountWithoutPsync() throws Exception {
         startNodes(2);
@@ -202,7 +204,7 @@ class RedisEngineIT extends RedisContract {
         assertThat(newAgent.probe().eligibility().blockers()).isEmpty();
     }
 
-    /** All of it is usual after an evening's work on a server, and shows only when the servers are started again. */
+    /** These states are common after manual maintenance, and cause trouble only at the next restart. */
     @Test
     void reportsUnpersistedConfigAndAttachedSentinel() throws Exception {
         ServerSpec spec = ServerSpec.of("alone", new HostPort(addressPrefix() + 1, 24_316), 1, workDir);
@@ -214,7 +216,7 @@ class RedisEngineIT extends RedisContract {
             root.aclSetUser("shop", "on", ">secret-shop", "~*", "+get");
             root.configSet("appendonly", "yes");
             sentinel.clientSetname("sentinel-0a1b2c3d-pubsub");
-            // It goes on to listen; nobody reads what comes.
+            // Stays subscribed without reading any messages.
             sentinel.getConnection().sendCommand(Protocol.Command.SUBSCRIBE, "__sentinel__:hello");
             assertThat(sentinel.getConnection().getObjectMultiBulkReply()).hasSize(3);
             EngineNode<RedisServer> node = newNode(server, TestAccount.AGENT.password());
@@ -235,7 +237,10 @@ class RedisEngineIT extends RedisContract {
         }
     }
 
-    /** Its target can't be reached, as behind a translated address: it would go on for ever, and nobody could open or close the server. */
+    /**
+     * The target is unreachable, as behind NAT. The FAILOVER would never finish, and would block both promotion and
+     * fencing.
+     */
     @Test
     void externalFailoverCommandIsAborted() throws Exception {
         startLosslessGroup(2);
@@ -282,7 +287,7 @@ class RedisEngineIT extends RedisContract {
         }
     }
 
-    /** Redis forgets how far a replica has come whose link ends while it may not carry out what it has received. */
+    /** Redis discards a replica's offset if its connection closes while it is paused with unapplied commands. */
     @Test
     void pausedReplicaKeepsPositionWhenPrimaryDies() throws Exception {
         startLosslessGroup(2);
@@ -299,7 +304,7 @@ class RedisEngineIT extends RedisContract {
             writers.awaitAcknowledged(100);
             primary.server.kill9();
         }
-        replica.await("the end of the link", obs -> !obs.receiving());
+        replica.await("the replication link to close", obs -> !obs.receiving());
         replica.engine.seal(EngineNode.TIMEOUT);
         assertThat(position(replica, replica.probe().received()).covers(position(replica, before)))
                 .isTrue();
@@ -325,7 +330,7 @@ class RedisEngineIT extends RedisContract {
         RedisServer server = nodes.get(0).server;
         nodes.remove(0).close();
         try (Jedis root = server.connect(TestAccount.ROOT)) {
-            // This client, the probe, and the agent's two standing connections.
+            // This client, the probe, and the agent's two persistent connections.
             root.configSet("maxclients", "4");
             EngineNode<RedisServer> node = newNode(server, TestAccount.AGENT.password());
             nodes.add(node);
@@ -338,7 +343,7 @@ class RedisEngineIT extends RedisContract {
         }
     }
 
-    /** By rename-command, on the replicas only. */
+    /** Uses rename-command on the replicas only. */
     @Test
     void reportsCommandsDisabledOnlyOnReplica() throws Exception {
         List<ServerSpec> specs = new ArrayList<>();
@@ -395,7 +400,7 @@ class RedisEngineIT extends RedisContract {
                 .returns(ProblemCode.REPLICA_MEMORY_TOO_SMALL, Problem::code)
                 .asString()
                 .contains(limit, "CONFIG SET maxmemory 0");
-        // The same limit as that of a full primary: it could take over, and then do no less.
+        // With the same limit as a full primary, the replica would be no worse after a promotion.
         assertThat(small.tooSmallFor(small)).isFalse();
         assertThat(limited.probe().priority()).isEqualTo(Observation.DEFAULT_PRIORITY);
         assertThat(limited.probe().problems())
@@ -410,7 +415,7 @@ class RedisEngineIT extends RedisContract {
         return Long.parseLong(value.group(1));
     }
 
-    /** Redis then writes the change into the database that it used before, and goes on. */
+    /** Redis then applies the change to the previously selected database and continues. */
     @Test
     void replicaWithReplicationErrorsIsPromotedLast() throws Exception {
         List<ServerSpec> specs = new ArrayList<>();
@@ -438,7 +443,7 @@ class RedisEngineIT extends RedisContract {
             root.select(3);
             root.set("lost", "1");
         }
-        Observation diverged = replica.await("last in the order", obs -> obs.priority() == Observation.LAST_PRIORITY);
+        Observation diverged = replica.await("the lowest priority", obs -> obs.priority() == Observation.LAST_PRIORITY);
         assertThat(diverged.problems())
                 .anyMatch(problem -> problem.code() == ProblemCode.REDIS_REPLICA_DIVERGED
                         && problem.toString().contains("(1)"));
@@ -450,7 +455,7 @@ class RedisEngineIT extends RedisContract {
         try (Jedis root = nodes.get(0).server.connect(TestAccount.ROOT)) {
             root.select(2);
             root.set("lost", "2");
-            replica.await("last again", obs -> obs.priority() == Observation.LAST_PRIORITY);
+            replica.await("the lowest priority again", obs -> obs.priority() == Observation.LAST_PRIORITY);
             root.flushAll();
         }
         nodes.get(0).write(1);
@@ -471,7 +476,7 @@ class RedisEngineIT extends RedisContract {
         assertThat(other.exits.poll(10, TimeUnit.SECONDS)).isNotNull();
     }
 
-    /** As after the end of an agent that stood still together with its server. */
+    /** As after restarting an agent that hung together with its server. */
     @Test
     void serverThatNeverRespondedIsFencedByKill() throws Exception {
         startNodes(1);
@@ -486,7 +491,7 @@ class RedisEngineIT extends RedisContract {
         assertThat(newAgent.probe().state()).isEqualTo(ServerState.DEAD);
     }
 
-    /** A server without agent that takes TLS at the port after its own. */
+    /** Starts a server without an agent that accepts TLS on the next higher port. */
     private RedisServer startTlsServer(TestCa ca) throws Exception {
         startNodes(1);
         RedisServer server = nodes.get(0).server;
@@ -501,7 +506,7 @@ class RedisEngineIT extends RedisContract {
         return server;
     }
 
-    /** What a replica says to somebody who answers in the place of its source. */
+    /** Captures what a replica sends to an attacker who impersonates its source. */
     private static String captureHandshake(ServerSocket impostor, RedisServer replica) throws IOException {
         StringBuilder received = new StringBuilder();
         try (impostor;
@@ -516,7 +521,7 @@ class RedisEngineIT extends RedisContract {
                     socket.getOutputStream().write("+PONG\r\n".getBytes(StandardCharsets.US_ASCII));
                 }
             } catch (SSLException | SocketException | SocketTimeoutException e) {
-                // The replica has hung up, or has nothing more to say.
+                // The replica has disconnected or stopped sending.
                 return received.toString();
             }
         }
@@ -538,7 +543,7 @@ class RedisEngineIT extends RedisContract {
         assertThat(captureHandshake(listenWithTls(untrustedCert), replica)).isEmpty();
         TlsSettings otherHostCert = ca.issue("other", "EC", "ip:10.9.9.9");
         assertThat(captureHandshake(listenWithTls(otherHostCert), replica))
-                .as("Redis checks the authority and not the host")
+                .as("Redis verifies the CA but not the host name")
                 .contains("AUTH", password);
     }
 
@@ -589,7 +594,7 @@ class RedisEngineIT extends RedisContract {
                 obs -> obs.problems().stream()
                         .anyMatch(problem -> problem.code() == ProblemCode.CONNECTION_NOT_SECURE
                                 && problem.toString().contains("tls-replication yes")));
-        // Those of these tests are valid for two days.
+        // The test certificates are valid for two days.
         assertThat(tlsNode.probe().problems())
                 .anyMatch(problem -> problem.code() == ProblemCode.SERVER_CERTIFICATE_EXPIRING);
         tlsNode.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
@@ -601,7 +606,7 @@ class RedisEngineIT extends RedisContract {
         fence(tlsNode);
         assertThat(tlsNode.probe().writable()).isFalse();
 
-        // A certificate that names another host, or one of another authority, is no server of ours.
+        // A certificate for another host, or from another CA, is not trusted.
         TestCa otherCa = new TestCa(workDir.resolve("tls"), "stranger");
         EngineNode<RedisServer> otherCaNode = newNode(
                 server,

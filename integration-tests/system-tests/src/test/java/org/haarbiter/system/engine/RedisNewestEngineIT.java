@@ -9,7 +9,7 @@ import org.haarbiter.testkit.ServerBinaries;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The Redis contract on the newest Redis there is. */
+/** The Redis contract on the latest Redis release. */
 @Tag("servers")
 @Tag("full-only")
 class RedisNewestEngineIT extends RedisContract {
@@ -23,7 +23,9 @@ class RedisNewestEngineIT extends RedisContract {
         return "127.0.216.";
     }
 
-    /** By default a child of the donor sends the copy over a connection of its own, and doesn't need the donor. */
+    /**
+     * By default, a child process of the donor sends the snapshot over its own connection, independently of the donor.
+     */
     @Test
     void rebuildSucceedsIfDonorChildFinishesAfterDonorDies() throws Exception {
         startDivergedGroup();
@@ -32,7 +34,7 @@ class RedisNewestEngineIT extends RedisContract {
         donor.server.configSet("repl-rdb-channel", "yes");
         fill(donor.server);
         slowDownRebuild(oldPrimary, donor);
-        // Its agent would reset the child's connection as well, where the donor takes more than 15 ms to end.
+        // Its agent would also reset the child's connection if the donor took more than 15 ms to exit.
         donor.engine.close();
         AtomicBoolean killed = new AtomicBoolean();
         oldPrimary.engine.rebuild(

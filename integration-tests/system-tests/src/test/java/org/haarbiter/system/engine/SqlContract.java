@@ -61,12 +61,12 @@ import org.haarbiter.testkit.TestAccount;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** What MySQL and MariaDB have in common. */
+/** The contract that MySQL and MariaDB share. */
 abstract class SqlContract extends EngineContract<SqlServer> {
     private static final int BACKUP_PORT = 24_318;
     private static final int READ_ONLY_ERROR = 1290;
 
-    /** Of a sentence on a server, with the statements that mend it. */
+    /** The maximum length of a problem's text, including the statements of its remedy. */
     private static final int MAX_PROBLEM_LENGTH = 300;
 
     /** The setting server.manage-events of the engines that are created from now on. */
@@ -74,7 +74,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
     abstract Engine engine(MysqlSettings settings);
 
-    /** A server of this kind, which isn't started. */
+    /** Creates a server without starting it. */
     abstract SqlServer newServer(ServerSpec spec);
 
     @Override
@@ -210,13 +210,13 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         return lockHolder;
     }
 
-    /** Or somebody on the network answers in the place of a source, and is told the password of the replicas. */
+    /** Otherwise an attacker could impersonate the source and obtain the replication password. */
     @Test
     void replicaRejectsSourceWithCertificateOfOtherHost() throws Exception {
         TestCa ca = new TestCa(workDir, "servers");
         List<ServerSpec> specs = new ArrayList<>();
         for (int i = 1; i <= 3; i++) {
-            // The third has a valid certificate, of another host.
+            // The third server has a valid certificate for another host.
             TlsSettings tls = ca.issue("server-" + i, "RSA", "ip:" + addressPrefix() + (i < 3 ? i : 9));
             specs.add(ServerSpec.of("secure-" + i, new HostPort(addressPrefix() + i, 24_316), i, workDir)
                     .withSettings(
@@ -232,7 +232,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 engine(settings(
                         replica, TestAccount.AGENT.password(), replica.startCommand(), ReplicationTls.NONE, agentTls)));
         unverified.await("the risk is reported", obs -> hasProblem(obs, ProblemCode.SOURCE_NOT_VERIFIED));
-        // In two days.
+        // The certificate expires in two days.
         assertThat(hasProblem(unverified.probe(), ProblemCode.SERVER_CERTIFICATE_EXPIRING))
                 .isTrue();
         unverified.close();
@@ -248,7 +248,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         verifying.awaitState(ServerState.RUNNING);
         verifying.engine.follow(new FollowRequest(group.servers().get(2).address(), false), EngineNode.TIMEOUT);
         verifying.await(
-                "it is refused",
+                "the message is rejected",
                 obs -> !obs.receiving()
                         && replicaStatus(replica, "Last_IO_Error").contains("SSL"));
         EngineNode<SqlServer> source = newNode(group.servers().get(0), TestAccount.AGENT.password());
@@ -299,7 +299,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         server.executeAsRoot(remedy.substring(remedy.lastIndexOf(": ") + 2).split("; "));
     }
 
-    /** What the server says of it, in the column whose name ends so. */
+    /** The value of the replica status column whose name has this suffix. */
     private static String replicaStatus(SqlServer replica, String column) {
         try (Connection root = replica.connectAsRoot();
                 Statement statement = root.createStatement();
@@ -325,7 +325,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         EngineNode<SqlServer> node = nodes.get(0);
         node.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
         assertThat(node.probe().requiredAcks()).isEqualTo(1);
-        // No look falls between the two.
+        // Both changes happen between two probes.
         node.server.executeAsRoot("SET GLOBAL " + semiSyncSetting() + "=0");
         node.server.executeAsRoot("SET GLOBAL " + semiSyncSetting() + "=1");
         assertThat(node.probe().requiredAcks()).isZero();
@@ -335,12 +335,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     }
 
     /**
-     * Something that keeps a replica from being a primary.
+     * A configuration that keeps a replica from being promoted.
      *
-     * @param applySql the statements that bring it about
+     * @param applySql the statements that cause it
      * @param code the code of the promotion blocker
      * @param message the setting and value that its message names
-     * @param revertSql the statements that end it
+     * @param revertSql the statements that revert it
      */
     record Misconfiguration(List<String> applySql, ProblemCode code, String message, List<String> revertSql) {}
 
@@ -348,10 +348,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
 
     abstract String startApplierSql();
 
-    /** One for clients, as plugin_load_add names it, that the server has and doesn't load by itself. */
+    /** A client-visible plugin, by its plugin_load_add name, that is installed but not loaded by default. */
     abstract String plugin();
 
-    /** A row that only the replica has, so that it can't apply the same one of its primary; and without it. */
+    /**
+     * Runs a statement on the replica only, for example to create or remove a row that conflicts with the primary's.
+     */
     abstract void executeWithoutBinlog(SqlServer replica, String statement) throws SQLException;
 
     @Test
@@ -374,7 +376,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         replica.await("no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
 
         executeWithoutBinlog(replica.server, "INSERT INTO app.writes VALUES (901)");
-        // After so many restarts of replication MariaDB may need its agent, who works only while it looks.
+        // After this many replication restarts, MariaDB may need the agent's workaround, which runs only during probes.
         CompletableFuture<Void> write =
                 CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (901)"));
         primary.await("the commit", obs -> write.isDone());
@@ -387,13 +389,15 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         replica.server.executeAsRoot(startApplierSql());
         replica.await("no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
 
-        // The primary is one already: there it is a problem.
+        // On the current primary this is a problem, not a promotion blocker.
         primary.server.executeAsRoot("SET GLOBAL binlog_format=STATEMENT");
         awaitProblem(primary, ProblemCode.BINLOG_FORMAT_NOT_ROW, "STATEMENT");
         assertThat(primary.probe().eligibility().blockers()).isEmpty();
     }
 
-    /** As a person may order it. The seal has stopped the thread that receives, and the relay log must survive. */
+    /**
+     * An operator can request this promotion. The seal has stopped the receiver thread, and the relay log must survive.
+     */
     @Test
     void promotedDelayedReplicaAppliesBacklogAndRunsEvents() throws Exception {
         manageEvents = true;
@@ -510,7 +514,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(rows(replica)).contains(1L);
     }
 
-    /** Its replica acknowledged each write, and it comes back alone: what it had promised is there. */
+    /**
+     * The replica acknowledged each write. The primary restarts on its own and must still have every acknowledged
+     * write.
+     */
     @Test
     void crashedPrimaryKeepsAcknowledgedWrites() throws Exception {
         startLosslessGroup(2);
@@ -527,9 +534,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             PositionKind kind = primary.engine.capabilities().positionKind();
             Position recovered = kind.parse(primary.probe().received());
             if (!recovered.covers(kind.parse(nodes.get(1).probe().received()))) {
-                // On a crowded machine MariaDB 10.11 comes back now and then with its newest row, but without the
-                // number of its transaction.
-                // The masters then promote the replica, which has both. This one couldn't go on with it.
+                // On an overloaded machine, MariaDB 10.11 sometimes recovers its latest row without that transaction's
+                // GTID. The masters then promote the replica, which has both, because this server could not continue as
+                // its source.
                 assertThat(primary.engine).as("MySQL keeps both").isInstanceOf(MariadbEngine.class);
                 return;
             }
@@ -538,7 +545,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         }
     }
 
-    /** A report and a backup at work on the replica that is left, and somebody who had wanted to stop it. */
+    /**
+     * A report query and a backup are running on the remaining replica, and an operator's attempt to stop it is
+     * blocked.
+     */
     @Test
     void clientLocksDoNotBlockFailover() throws Exception {
         startLosslessGroup(2);
@@ -551,12 +561,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             statement.execute("LOCK TABLES app.writes READ");
             primary.write(2);
             CompletableFuture<Void> stopping = CompletableFuture.runAsync(() -> execute(replica, "STOP REPLICA"));
-            // Nothing shows that it waits.
+            // The wait is not observable.
             LockSupport.parkNanos(500_000_000);
             primary.server.kill9();
             replica.engine.seal(EngineNode.TIMEOUT);
             assertThat(stopping.handle((done, error) -> true))
-                    .as("the end of what waited for the report")
+                    .as("the statement that waited for the report query")
                     .succeedsWithin(EngineNode.TIMEOUT);
         }
         Observation sealed = replica.probe();
@@ -567,12 +577,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             statement.execute("FLUSH TABLES WITH READ LOCK");
             replica.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT);
             CompletableFuture<Void> write = CompletableFuture.runAsync(() -> writeWithRetries(replica, 3));
-            replica.await("a write past the backup", obs -> write.isDone());
+            replica.await("a write despite the backup", obs -> write.isDone());
         }
         assertThat(rows(replica)).contains(1L, 2L, 3L);
     }
 
-    /** It stops what was received from being applied, by a lock on a table, and by a mere look at one that the primary alters. */
+    /** The reader blocks the applier with a table lock, and with a metadata lock on a table that the primary alters. */
     @Test
     void readerDoesNotBlockPromotion() throws Exception {
         startLosslessGroup(2);
@@ -659,7 +669,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 }
             });
             assertThat(writeThrough(pool, 1)).isZero();
-            // Always after the pool: without a cached login on the server, PyMySQL needs another package for MySQL's.
+            // Run after the pool: without a cached login on the server, PyMySQL needs an extra package for MySQL's
+            // authentication.
             assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 3))
                     .isZero();
             oldPrimary.engine.drain(EngineNode.TIMEOUT);
@@ -709,14 +720,16 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         }
     }
 
-    /** It replicates, so that the files of all agents are wrong at once, and their open sessions go on. */
+    /**
+     * The change replicates, so every agent's password file becomes invalid at once while existing sessions continue.
+     */
     @Test
     void reportsChangedAgentPasswordBeforeRestart() throws Exception {
         startLosslessGroup(2);
         EngineNode<SqlServer> replica = nodes.get(1);
         nodes.get(0).server.executeAsRoot("ALTER USER '" + TestAccount.AGENT.user() + "'@'%' IDENTIFIED BY 'rotated'");
         awaitPasswordChanged(replica.server);
-        // The settings are looked at again with another source.
+        // Changing the source triggers a new settings check.
         replica.engine.follow(new FollowRequest(new HostPort(addressPrefix() + 9, 24_316), true), EngineNode.TIMEOUT);
         replica.await("the next login", obs -> hasProblem(obs, ProblemCode.AGENT_LOGIN_REJECTED));
         assertThat(replica.probe().problems())
@@ -740,7 +753,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         }
     }
 
-    /** Each but the plugin is mended by the statement that is told. */
+    /** The reported statement fixes each setting except the plugin. */
     @Test
     void reportsDriftOfClientVisibleSettings() throws Exception {
         startLosslessGroup(2);
@@ -781,7 +794,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .toList();
     }
 
-    /** None of these shows in replication before it hurts. */
+    /** None of these affects replication until a switch. */
     @Test
     void reportsAccountsAndTablesThatEndangerSwitch() throws Exception {
         ReplicatedGroup<SqlServer> group = ReplicatedGroup.start(
@@ -823,7 +836,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                         "ALTER USER 'guest'@'%' ACCOUNT LOCK",
                         "ALTER TABLE app.card DROP KEY code");
         primary.executeAsRoot(setDefaultRoleSql("writer", "'teller'@'%'"));
-        // Nobody sees these in its replication.
+        // These changes are invisible in replication.
         List<String> readOnlyRemedies = makeSchemaReadOnly(group.servers().get(1));
         for (SqlServer server : group.servers()) {
             nodes.add(newNode(server, TestAccount.AGENT.password()));
@@ -861,7 +874,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .isEqualTo(unclonedTables());
     }
 
-    /** After a crash it would take writes beside the new primary. */
+    /** After a crash the server would accept writes alongside the new primary. */
     @Test
     void reportsInitFileThatEnablesWrites() throws Exception {
         Path file = workDir.resolve("init.sql");
@@ -881,23 +894,23 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     /** A statement that lets root write on a replica. */
     abstract String allowRootWritesSql();
 
-    /** Turns a role on at each login of an account. */
+    /** A statement that activates a role at each login of an account. */
     abstract String setDefaultRoleSql(String role, String account);
 
     /**
-     * Makes a database refuse writes, where the engine knows that.
+     * Makes a schema read-only, if the engine supports that.
      *
-     * @return the remedies that are reported for it
+     * @return the expected remedies
      */
     abstract List<String> makeSchemaReadOnly(SqlServer replica) throws SQLException;
 
     /** The severity with which an account with all privileges is reported. */
     abstract Severity fenceBypassSeverity();
 
-    /** Tables of MyISAM that a rebuilt replica would have without their rows. */
+    /** The MyISAM tables that would be empty on a rebuilt replica. */
     abstract String unclonedTables();
 
-    /** By its configuration file, as servers are found that were never meant to be a primary. */
+    /** Set in the configuration file, as on servers that were never meant to be a primary. */
     @Test
     void reportsServerThatCannotBeSource() throws Exception {
         ServerSpec spec = ServerSpec.of("alone", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
@@ -906,7 +919,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         resources.add(group);
         EngineNode<SqlServer> node = newNode(group.servers().get(0), TestAccount.AGENT.password());
         nodes.add(node);
-        // It follows nobody, so it goes on as it was.
+        // The server has no source, so it keeps running unchanged.
         awaitProblem(node, ProblemCode.BINLOG_DISABLED, "log_bin is OFF");
         awaitBlocker(node, ProblemCode.SETTING_BLOCKS_WRITES, "innodb_force_recovery is 1");
         node.server.executeAsRoot("SET GLOBAL TRANSACTION READ ONLY");
@@ -937,7 +950,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         awaitProblem(node, ProblemCode.UNSAFE_SERVER_SETTING, "sync_binlog is 0");
     }
 
-    /** The statement may wait for as long as the test does. */
+    /** Runs a statement that may block for the rest of the test. */
     static void execute(EngineNode<SqlServer> node, String sql) {
         try (Connection root = node.server.connectAsRoot();
                 Statement statement = root.createStatement()) {
@@ -958,7 +971,10 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         }
     }
 
-    /** The copy's end waits for commits, they wait for a replica, and the only one waits for the copy. */
+    /**
+     * A deadlock: the end of the rebuild waits for commits, the commits wait for a replica, and the only replica waits
+     * for the rebuild.
+     */
     @Test
     void waitingCommitsDoNotBlockRebuildOfOnlyReplica() throws Exception {
         startLosslessGroup(2);
@@ -996,7 +1012,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             done.set(true);
             clients.shutdownNow();
         }
-        replica.await("all that was acknowledged", obs -> rows(replica).containsAll(acknowledged));
+        replica.await("all acknowledged rows", obs -> rows(replica).containsAll(acknowledged));
     }
 
     @Test
@@ -1021,18 +1037,18 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             replica.awaitState(ServerState.RUNNING);
             replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
             primary.await("every write", obs -> writes.stream().allMatch(CompletableFuture::isDone));
-            primary.await("the usual limit", obs -> !hasProblem(obs, ProblemCode.MAX_CONNECTIONS_RAISED));
+            primary.await("the original max_connections", obs -> !hasProblem(obs, ProblemCode.MAX_CONNECTIONS_RAISED));
         } finally {
             clients.shutdownNow();
         }
     }
 
-    /** A backup hangs, say: nothing is broken, and no write comes through. */
+    /** For example a hung backup: replication is healthy, but every write blocks. */
     @Test
     void reportsGlobalLockThatBlocksWrites() throws Exception {
         startLosslessGroup(2);
         EngineNode<SqlServer> primary = nodes.get(0);
-        // Where no write has come through since a promotion, such a lock is ended.
+        // If no write has succeeded since a promotion, the agent kills the lock holder.
         primary.probe();
         primary.write(1);
         primary.probe();
@@ -1060,7 +1076,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         }
     }
 
-    /** What makes a replica apply so many seconds late. */
+    /** The statements that set a replication delay. */
     abstract List<String> setDelaySql(int seconds);
 
     @Override
@@ -1068,27 +1084,27 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         server.executeAsRoot("ALTER USER '" + TestAccount.REPLICATION.user() + "'@'%' IDENTIFIED BY 'another'");
     }
 
-    /** The statement by which a person makes a server follow another, with what the server does by default. */
+    /** The statement with which an operator would set a source, using the server's defaults. */
     abstract String changeSourceSql(SqlServer source, String channel);
 
-    /** A setting or a counter of the group's own channel. */
+    /** A setting or counter of the default replication channel. */
     abstract String defaultChannelValue(SqlServer server, String column) throws SQLException;
 
     abstract String retryIntervalColumn();
 
     abstract String startChannelSql(String channel);
 
-    /** Its transactions must be told from the group's, also where a member receives both. */
+    /** Makes the source's transactions distinguishable from the group's, even on a member that receives both. */
     abstract void separateGtidDomains(SqlServer source, SqlServer member) throws SQLException;
 
-    /** Gives the order again for as long as nothing is received, as an agent does. */
+    /** Repeats the command until the replica is receiving, as an agent does. */
     private void follow(EngineNode<SqlServer> replica, EngineNode<SqlServer> source) throws Exception {
         long deadline = System.nanoTime() + EngineNode.TIMEOUT.toNanos();
         Observation obs;
         do {
             replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
             long retryAt = System.nanoTime() + 1_000_000_000L;
-            obs = replica.await("an answer", o -> o.receiving() || System.nanoTime() > retryAt);
+            obs = replica.await("a response", o -> o.receiving() || System.nanoTime() > retryAt);
             assertThat(System.nanoTime()).as("receiving: %s", obs).isLessThan(deadline);
         } while (!obs.receiving());
     }
@@ -1111,12 +1127,12 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             replica.await(
                     "the second write",
                     obs -> obs.received().equals(source.probe().received()));
-            // Asked again and again, it drops nothing either.
+            // Repeating the command drops nothing either.
             for (int i = 0; i < 3; i++) {
                 try {
                     replica.engine.follow(new FollowRequest(source.server.address(), true), Duration.ofSeconds(2));
                 } catch (EngineException e) {
-                    // On a busy machine: masters ask again then, too.
+                    // This happens on a busy machine, and the masters retry too.
                     assertThat(e).hasMessageContaining("timed out");
                 }
             }
@@ -1145,7 +1161,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         member.server.executeAsRoot(changeSourceSql(external.server, "ext"), startChannelSql("ext"));
         verifyReplicates(external, member, 1);
         long nextScan = System.nanoTime() + 6_000_000_000L;
-        // The agent looks for other channels every five seconds.
+        // The agent scans for other channels every five seconds.
         member.await("a probe of all channels", o -> System.nanoTime() - nextScan > 0);
         member.engine.seal(EngineNode.TIMEOUT);
         verifyReplicates(external, member, 2);
@@ -1158,7 +1174,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         first.engine.promote(new PromoteRequest(3, "", 0), () -> true, EngineNode.TIMEOUT);
         follow(member, first);
         verifyReplicates(external, member, 4);
-        // It is ahead of the new primary now, in what came from elsewhere.
+        // The member is now ahead of the new primary in the unmanaged channel's transactions.
         fence(member);
         follow(member, first);
         first.write(5);
@@ -1184,7 +1200,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .pollInterval(Duration.ofMillis(100))
                 .until(
                         () -> {
-                            // MariaDB keeps a log for as long as InnoDB may need it.
+                            // MariaDB keeps a binary log while InnoDB may still need it for recovery.
                             source.server.executeAsRoot("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY");
                             return source.probe();
                         },

@@ -1,4 +1,4 @@
-/** The engines' contract, on real servers. */
+/** The engine contract, on real servers. */
 @NullMarked
 package org.haarbiter.system.engine;
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** What a group promises, and what becomes of it when replicas are gone or somebody meddles, on real servers. */
+/** Tests a group's durability guarantee on real servers when replicas fail or an operator changes server settings. */
 @Tag("servers")
 class DurabilityIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -50,7 +50,10 @@ class DurabilityIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** The outsider acknowledges while a member is down, so the primary counts as many semi-sync replicas as before. */
+    /**
+     * An unmanaged replica acknowledges while a member is down, so the primary's semi-sync replica count does not
+     * change.
+     */
     private static void verifyUnmanagedSemiSyncReplicaIsReported(TestCluster cluster, TestClusterSpec.Engine engine)
             throws Exception {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);

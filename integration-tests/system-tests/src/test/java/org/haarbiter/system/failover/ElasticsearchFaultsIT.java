@@ -34,15 +34,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * What befalls two clusters of Elasticsearch in two sites, each node on a host of its own: of single nodes, of all nodes, of disks and
- * shards, and of a site. One arena for all of it, since a cluster takes its time to start. Needs root for its hosts.
+ * Injects node, cluster, disk, shard and site failures into two Elasticsearch clusters in two sites. The tests share
+ * the clusters, which are slow to start. Each node has its own network namespace, which needs root.
  */
 @Tag("servers")
 class ElasticsearchFaultsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int WRITES = 100;
 
-    /** As free room no disk has it, so every disk counts as full. */
+    /** No disk has this much free space, so every disk counts as full. */
     private static final String EXCEEDED_WATERMARKS = """
             {"transient": {"cluster.routing.allocation.disk.threshold_enabled": true,
               "cluster.routing.allocation.disk.watermark.low": "900000gb",
@@ -59,7 +59,7 @@ class ElasticsearchFaultsIT {
               "cluster.info.update.interval": null}}
             """;
 
-    /** No node has that name, so nobody takes its shard. */
+    /** No node has this name, so the shard stays unassigned. */
     private static final String UNASSIGNABLE_SHARD = """
             {"settings": {"number_of_shards": 1, "number_of_replicas": 0, "index.routing.allocation.require._name": "nobody"}}
             """;
@@ -118,7 +118,7 @@ class ElasticsearchFaultsIT {
         void apply(ElasticsearchNode node) throws IOException;
     }
 
-    /** Not the elected one. */
+    /** Injects the fault into a node other than the elected master. */
     private void verifyNodeFaultCausesNoFailover(
             TestCluster testCluster, ElasticsearchCluster cluster, String state, NodeStep injectFault, NodeStep heal)
             throws IOException {
@@ -155,7 +155,7 @@ class ElasticsearchFaultsIT {
                     writesMillis,
                     load.history().between(faultedAt, System.nanoTime()).maxGapMillis());
             assertThat(currentGroup(testCluster).epoch()).as("no switch").isEqualTo(epoch);
-            assertThat(load.findLostWrites(cluster)).as("acknowledged and lost").isEmpty();
+            assertThat(load.findLostWrites(cluster)).as("acknowledged writes lost").isEmpty();
         }
         logProgress("a node was " + state);
     }
@@ -196,7 +196,7 @@ class ElasticsearchFaultsIT {
                     "--yes");
             assertThat(promoted.exitCode()).as(promoted.combined()).isZero();
             load.awaitAcknowledged(load.history().ids().size() + 3 * WRITES, TIMEOUT);
-            // Fenced it takes no other setting: not before it follows.
+            // A fenced cluster rejects other settings until it has become the backup.
             await(testCluster, "has free disk space again", g -> tryApplySettings(cluster, DEFAULT_WATERMARKS));
             await(testCluster, "no longer reports the disk", g -> !hasProblem(g, cluster, "flood-stage"));
         }
@@ -220,7 +220,7 @@ class ElasticsearchFaultsIT {
                 .orElseThrow();
     }
 
-    /** Clients try each node of both all the time, so that two clusters that take writes are seen. */
+    /** Clients keep writing to every node of both clusters, so that a split brain would be detected. */
     private ElasticsearchCluster verifyFailover(TestCluster cluster, String description, Step injectFault, Step heal)
             throws IOException {
         ElasticsearchCluster oldPrimary = (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
@@ -290,9 +290,9 @@ class ElasticsearchFaultsIT {
         Set<Long> present = new HashSet<>(cluster.servers().dataClient().storedIds(newPrimary, 0));
         HistoryChecker.CheckResult result = HistoryChecker.check(
                 List.of(oldPrimary.address(), newPrimary.address()), acks, List.of(), List.of(), present, true);
-        assertThat(result.lost()).as("%s: acknowledged and lost", description).isEmpty();
+        assertThat(result.lost()).as("%s: acknowledged writes lost", description).isEmpty();
         assertThat(result.splitBrainWrites())
-                .as("%s: two writers", description)
+                .as("%s: split brain", description)
                 .isEmpty();
         assertThat(cluster.api().switches(TestCluster.GROUP).get(0).safety().proof())
                 .contains("lossless");
@@ -300,7 +300,10 @@ class ElasticsearchFaultsIT {
         return newPrimary;
     }
 
-    /** Waits until all is well, and hands back the primary. Nodes that an agent has killed are started, as a service manager does. */
+    /**
+     * Waits until the group has recovered and returns the primary. Restarts nodes that an agent has killed, as a
+     * service manager would.
+     */
     private static ElasticsearchCluster awaitRecovered(TestCluster cluster) {
         await(cluster, "has recovered and has no problems", group -> {
             cluster.servers().group().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
@@ -365,7 +368,7 @@ class ElasticsearchFaultsIT {
                     .request("PUT", "/_cluster/settings", settings)
                     .isSuccess();
         } catch (IOException e) {
-            // Asked again.
+            // The caller retries.
             return false;
         }
     }

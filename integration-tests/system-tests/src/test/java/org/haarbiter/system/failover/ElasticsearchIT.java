@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Two real clusters of Elasticsearch, one open to clients and one fed by a message stream: what happens to single nodes is the
- * cluster's own affair; where all of it is lost, or a person wants it, the other one takes over, and nothing is lost.
+ * Two real Elasticsearch clusters: a writable primary and a backup fed by a message stream. Each cluster handles its
+ * own node failures. After the loss of the whole primary, or a switchover, the backup takes over without losing writes.
  */
 @Tag("servers")
 class ElasticsearchIT {
@@ -78,14 +78,14 @@ class ElasticsearchIT {
             assertThat(cluster.servers().dataClient().summary(oldPrimary))
                     .isEqualTo(cluster.servers().dataClient().summary(cluster.database(failover.to())));
             assertThat(cluster.servers().dataClient().summary(cluster.database(PINNED_CLUSTER)))
-                    .as("the cluster of the class was fed through all switches")
+                    .as("the traffic class's cluster received all writes across the switches")
                     .isEqualTo(cluster.servers().dataClient().summary(oldPrimary));
             verifyTrafficClassRemoval(cluster);
         }
         WorkDirectories.delete(workDir);
     }
 
-    /** Its cluster hangs, and it falls back to the backup, never to the cluster that takes the writes; and comes home. */
+    /** When its cluster hangs, the class falls back to the backup, never to the primary, and returns afterwards. */
     private static void verifyPinnedTrafficClass(TestCluster cluster) throws IOException, InterruptedException {
         CommandOutput result = HactlRunner.capture(
                 cluster,
@@ -128,7 +128,7 @@ class ElasticsearchIT {
         assertThat(addresses(cluster, TRAFFIC_CLASS)).isEmpty();
     }
 
-    /** The name leads to the nodes of this cluster and to nothing else, and the DNS server says so. */
+    /** Waits until the DNS server resolves the name to exactly the nodes of this cluster. */
     private static void awaitAddresses(TestCluster testCluster, String name, String cluster) throws IOException {
         List<String> expected = ((ElasticsearchCluster) testCluster.database(cluster))
                 .nodes().stream().map(node -> node.http().host()).sorted().toList();
@@ -145,12 +145,12 @@ class ElasticsearchIT {
         assertThat(addresses(testCluster, name)).containsExactlyInAnyOrderElementsOf(expected);
     }
 
-    /** What the DNS server says of a name. */
+    /** The addresses that the DNS server returns for a name. */
     private static List<String> addresses(TestCluster cluster, String name) throws IOException {
         return DnsQuery.query(cluster.dns().server().address(), name + "." + TestCluster.ZONE, "A");
     }
 
-    /** Nodes that an agent has killed are started, as a service manager does. */
+    /** Restarts nodes that an agent has killed, as a service manager would. */
     private static void awaitRecovered(TestCluster cluster) {
         cluster.api().await(TestCluster.GROUP, "has recovered", TIMEOUT, group -> {
             cluster.servers().group().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
@@ -192,7 +192,7 @@ class ElasticsearchIT {
                                                     .contains(elected.http().host())));
             elected.restart();
             awaitAddresses(testCluster, TestCluster.GROUP + "-rw", cluster.name());
-            assertThat(load.findLostWrites(cluster)).as("acknowledged and lost").isEmpty();
+            assertThat(load.findLostWrites(cluster)).as("acknowledged writes lost").isEmpty();
         }
     }
 

@@ -25,9 +25,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * A real primary is struck under load: one open primary afterwards, no acknowledged write lost, never two servers that
- * acknowledge at once, DNS at the new primary, the switch on record. Needs root for the hosts that are cut off. MariaDB is killed in
- * {@link IntegrationsIT}.
+ * Injects faults into a real primary under load. Afterwards there is one writable primary, no acknowledged write is
+ * lost, there was no split brain, DNS resolves to the new primary, and the audit log has the switch. Partitions need
+ * root. {@link IntegrationsIT} covers killing MariaDB.
  */
 @Tag("servers")
 class FailoverIT {
@@ -175,7 +175,7 @@ class FailoverIT {
                 "m1", TIMEOUT, "switch-started", "candidate-selected", "switch-completed", "dns-published");
     }
 
-    /** Killed, or fenced: whatever the leader hears of it from now on, it isn't writable. */
+    /** The old primary was killed or fenced, so no later report may show it as writable. */
     private static void verifyOldPrimaryIsFenced(TestCluster cluster, String oldPrimary) {
         GroupView group = cluster.api()
                 .await(

@@ -20,8 +20,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Some of the stories that {@code scripts/bench.sh faults} plays: with clients on both sides of a cut, cuts of one direction,
- * and a frozen agent. Needs root for its hosts. The full partition of a MariaDB primary is in {@link FailoverIT}.
+ * Runs some fault scenarios of {@code scripts/bench.sh faults}: clients on both sides of a partition, one-way
+ * partitions, and a frozen agent. Needs root for its network namespaces. {@link FailoverIT} covers the full partition
+ * of a MariaDB primary.
  */
 @Tag("servers")
 class FaultsIT {

@@ -10,7 +10,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** The storms of the bench, in a fleet that a busy machine can carry. No time is judged. */
+/** The mass-failure benchmark scenarios, with a fleet small enough for a busy machine. No timing is asserted. */
 @Tag("servers")
 class MassFailureIT {
     @Test
@@ -29,7 +29,7 @@ class MassFailureIT {
         int groups = 6;
         Path workDir = WorkDirectories.create("ha-arbiter-site-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
-        // Two at once. That the others wait for their turn can be over before anybody looks: MassFailureTest shows it.
+        // Two concurrent failovers. The queue can drain before it is observed, so MassFailureTest covers queueing.
         SiteLossScenario.Outcome outcome = SiteLossScenario.run(
                 groups, workDir, "normal", "mass-failure: {max-concurrent-failovers-per-site: 2}\n");
         assertThat(outcome.writeMillis()).hasSize(groups);

@@ -36,8 +36,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Masters are killed, frozen and robbed of their disk beside a real group that takes writes: the group never
- * switches on their account, and switches when it must. One arena for all; the last two tests need root, to mount a small tmpfs.
+ * Kills and freezes masters and breaks their disks while a real group accepts writes. Master failures must never cause
+ * a switch or prevent a necessary one. The tests share one cluster; the last two need root to mount a small tmpfs.
  */
 @Tag("servers")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -56,7 +56,7 @@ class MastersIT {
     private static Path smallDisk;
     private static long firstId = 1;
 
-    /** The group as the test found it, and its switches on record by then. */
+    /** The group's state and switch count at the start of the test. */
     private GroupView before;
 
     private int switches;
@@ -64,7 +64,7 @@ class MastersIT {
     @BeforeAll
     static void startCluster() throws IOException, SQLException, InterruptedException {
         workDir = RESOURCES.workDir();
-        // m2's log lies on a disk of its own from the start; it is filled, and made read-only, in the last tests.
+        // m2's log is on its own disk from the start. The last tests fill it and make it read-only.
         smallDisk = Files.createDirectories(workDir.resolve("m2").resolve("raft"));
         if (RootPrivileges.canMount()) {
             run("mount", "-t", "tmpfs", "-o", "size=60m", "tmpfs", smallDisk.toString());
@@ -102,7 +102,7 @@ class MastersIT {
         killAndRestart(List.of(leader, follower(leader)));
     }
 
-    /** At once; under writes, which mustn't notice. */
+    /** Kills the masters simultaneously. Writes must continue. */
     private void killAndRestart(List<String> masters) throws IOException, SQLException {
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         String leader = cluster.masters().awaitLeader(TIMEOUT);
@@ -126,7 +126,7 @@ class MastersIT {
         assertNoSwitch();
     }
 
-    /** Whoever would have fenced itself for the lack of a leader has done so by then. */
+    /** Waits longer than a lease, so that a primary that fences itself without a leader would have done so. */
     private static WriteHistory verifyWritesOutlastLease(WriteWorkload load, long sinceNanos) {
         load.awaitAcknowledged(
                 load.history().ids().size() + RATE * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 1), TIMEOUT);
@@ -150,7 +150,7 @@ class MastersIT {
     void frozenFollowerCausesNoSwitchAfterThaw() throws IOException {
         String follower = follower(cluster.masters().awaitLeader(TIMEOUT));
         cluster.master(follower).freeze();
-        // Longer than several election timeouts, so that it wakes with all its timers past.
+        // Longer than several election timeouts, so that all its timers have expired when it resumes.
         awaitStatus("is 3 s older", TIMEOUT, afterMillis(3_000));
         cluster.master(follower).thaw();
         awaitCaughtUp(follower);
@@ -235,7 +235,7 @@ class MastersIT {
         try {
             return server.queryAsRoot("SELECT @@global.read_only").equals(expected);
         } catch (SQLException e) {
-            // A fence ends all connections, this one as well: asked again.
+            // A fence closes all connections, including this one. The caller retries.
             return false;
         }
     }
@@ -262,7 +262,7 @@ class MastersIT {
         RootPrivileges.assumeMounts("mount a small tmpfs");
         int logOffset = Files.readString(workDir.resolve("m2").resolve("log")).length();
         ChildProcess master = cluster.master("m2");
-        // A disk with files that are open for writing can't be remounted.
+        // A file system cannot be remounted read-only while files are open for writing.
         master.kill9();
         master.awaitExit(TIMEOUT);
         run("mount", "-o", "remount,ro", smallDisk.toString());
@@ -296,7 +296,7 @@ class MastersIT {
         hactl("resume", "--fleet", "--reason", reason);
     }
 
-    /** On a busy machine Raft may give a change up after a second or two, and whoever wants it asks again. */
+    /** On a busy machine Raft may abort a membership change after a second or two, so retry as an operator would. */
     private static void hactl(String... arguments) throws IOException, InterruptedException {
         Polling.await("hactl " + String.join(" ", arguments) + " succeeds", TIMEOUT)
                 .until(() -> HactlRunner.run(cluster, arguments) == 0);
@@ -349,13 +349,13 @@ class MastersIT {
 
     private static String awaitOtherLeader(String oldLeader) {
         return awaitStatus(
-                        "names another leader than " + oldLeader,
+                        "names a leader other than " + oldLeader,
                         TIMEOUT,
                         s -> !s.leader().isEmpty() && !s.leader().equals(oldLeader))
                 .leader();
     }
 
-    /** Until this master has applied as much as the leader had when it was asked. */
+    /** Waits until this master has applied everything that the leader had applied at the time of the call. */
     private static void awaitCaughtUp(String master) {
         StatusView leaderStatus =
                 awaitStatus("names a leader", TIMEOUT, s -> !s.leader().isEmpty());

@@ -15,7 +15,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A group that has failed over waits before it does so again, and a person ends the wait, on real servers. */
+/** Tests the failover cooldown, and an operator clearing it, on real servers. */
 @Tag("servers")
 class RepeatedFailoverIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -38,7 +38,7 @@ class RepeatedFailoverIT {
             cluster.recover(TIMEOUT);
             CommandOutput earlyAck = ack(cluster);
             while (earlyAck.exitCode() == 0) {
-                // So many processes that start at once can bring a failover of their own.
+                // Starting this many processes at once can itself cause a failover.
                 earlyAck = ack(cluster);
             }
             assertThat(earlyAck.exitCode()).isEqualTo(1);

@@ -23,7 +23,7 @@ import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.TestCluster;
 
-/** A real HAProxy with conf/haproxy.cfg in front of a group of three SQL servers. One thread. */
+/** A real HAProxy with conf/haproxy.cfg in front of a group of three SQL servers. Not thread-safe. */
 final class HaproxyFixture implements AutoCloseable {
     static final String WRITE_BACKEND = "orders-write";
     static final String READ_BACKEND = "orders-read";
@@ -48,7 +48,7 @@ final class HaproxyFixture implements AutoCloseable {
         haproxy.close();
     }
 
-    /** The sample, with this machine's addresses and a limit on the lag that is reached sooner. */
+    /** The sample, with this machine's addresses and a lower lag threshold. */
     private static String configuration(TestCluster cluster, HostPort writeFrontend, HostPort readFrontend)
             throws IOException {
         String text = Files.readString(Path.of("..", "..", "conf", "haproxy.cfg"))

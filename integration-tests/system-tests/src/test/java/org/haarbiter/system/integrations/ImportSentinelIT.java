@@ -37,14 +37,16 @@ import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** A user of Redis Sentinel moves over: hactl reads real Sentinels, writes the agents' settings, and the masters take over. */
+/**
+ * Migrates from Redis Sentinel: hactl reads real Sentinels and writes the agents' settings, and the masters take over.
+ */
 @Tag("servers")
 class ImportSentinelIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String CACHE = "cache";
     private static final int PORT = 21_790;
     private static final int MEMBERS = 3;
-    /** Nearest to the profile normal, and longer than a busy machine keeps a server from answering. */
+    /** Maps to the profile normal, and exceeds the response delays of a busy machine. */
     private static final int DOWN_AFTER_MILLIS = 2_900;
 
     private static final Pattern REMOVAL =
@@ -147,7 +149,7 @@ class ImportSentinelIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** Reads only: what each Sentinel must be told later. */
+    /** Runs the read-only import, and returns the commands to send to each Sentinel later. */
     private static List<MatchResult> dryRunImport(TestCluster cluster) throws IOException, InterruptedException {
         CommandOutput result =
                 hactlWithoutMasters("import", "sentinel", sentinel(2).toString());
@@ -193,7 +195,7 @@ class ImportSentinelIT {
                 .contains("no heartbeat was received from the agents of " + missing);
     }
 
-    /** The agent as hactl wrote its settings; only what it can't know is put in. */
+    /** An agent with the settings that hactl wrote. Only the placeholders are filled in. */
     private static ChildProcess newAgent(Path settings, RedisServer server, Path credentials, Path workDir)
             throws IOException {
         HostPort address = server.address();
@@ -280,7 +282,7 @@ class ImportSentinelIT {
         assertThat(after.primary()).isNotEqualTo(before.primary());
     }
 
-    /** As hactl names it. */
+    /** The member name that hactl derives from the address. */
     private static String memberName(HostPort server) {
         return server.host() + "-" + server.port();
     }

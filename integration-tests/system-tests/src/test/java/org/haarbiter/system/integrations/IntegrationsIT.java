@@ -159,11 +159,14 @@ class IntegrationsIT {
                 .contains("static");
     }
 
-    /** Who asks a master from this machine is near to the south; BIND's copy says the usual, and so do masters to each other. */
+    /**
+     * Clients on this machine are in the south region. The BIND secondary and queries between masters get the default
+     * answer.
+     */
     @Test
     @Order(1)
     void readersAreSentToNearestSite() {
-        await("readers of the south's replica, or all where there is none there", () -> {
+        await("the read name to resolve to the southern replica, or to all replicas if there is none", () -> {
             List<String> defaultAnswer = sorted(DnsQuery.query(cluster.dns().server().address(), cluster.dns().readName(), "A"));
             List<String> south = cluster.servers().group().servers().stream()
                     .filter(server -> cluster.servers().siteOf(server).equals("south"))
@@ -283,7 +286,7 @@ class IntegrationsIT {
     }
 
     private static void awaitEndpointOutput(TestCluster cluster, String... fragments) {
-        await("hactl endpoint show shop to say " + List.of(fragments), () -> {
+        await("hactl endpoint show shop to print " + List.of(fragments), () -> {
             try {
                 String output =
                         HactlRunner.capture(cluster, "endpoint", "show", "shop").out();
@@ -321,7 +324,7 @@ class IntegrationsIT {
         assertThat(DnsQuery.query(survivorDns, cluster.dns().writeName(), "A")).containsExactly(primary);
         prometheus.awaitAlert("/sms", "ArbiterNoLeader");
 
-        // It comes back alone: what it has on its disk may be old, and nobody can tell it.
+        // It restarts without a quorum, so it cannot know whether its state on disk is current.
         ChildProcess restarted = cluster.master(survivor);
         restarted.kill9();
         restarted.awaitExit(TIMEOUT);
@@ -337,7 +340,7 @@ class IntegrationsIT {
                 cluster.awaitPrimary(TIMEOUT).address().host());
     }
 
-    /** The server says itself that it hasn't heard of a leader for a while. */
+    /** Waits until the DNS server reports that its state is stale. */
     private static void awaitStaleState(HostPort server) {
         await(server + " reports its staleness", () -> {
             String age = String.join(" ", DnsQuery.query(server, "_ha-state." + TestCluster.ZONE, "TXT"));

@@ -30,7 +30,10 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.cluster.TestCluster;
 
-/** A real Prometheus and Alertmanager with conf/prometheus, and a webhook that records their notifications. One thread. */
+/**
+ * A real Prometheus and Alertmanager with conf/prometheus, and a webhook that records their notifications. Not
+ * thread-safe.
+ */
 final class PrometheusFixture implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     static final Path CONF = Path.of("..", "..", "conf", "prometheus");
@@ -138,7 +141,7 @@ final class PrometheusFixture implements AutoCloseable {
                 .replace("https://chat.example.com/hooks/databases", "http://127.0.0.1:" + webhookPort + "/chat")
                 .replace(
                         "https://sms.example.com/send?to=databases-on-call", "http://127.0.0.1:" + webhookPort + "/sms")
-                // Nobody takes mail there.
+                // No mail server listens there.
                 .replace("mail.example.com:587", "127.0.0.1:1");
         assertThat(settings).doesNotContain("https://");
         Path file = Files.writeString(directory.resolve("alertmanager.yml"), settings);
@@ -148,7 +151,7 @@ final class PrometheusFixture implements AutoCloseable {
                 "--config.file=" + file.toAbsolutePath(),
                 "--storage.path=" + directory.resolve("data").toAbsolutePath(),
                 "--web.listen-address=" + address,
-                // Alone: it looks for no others.
+                // Disable clustering.
                 "--cluster.listen-address=");
     }
 
@@ -176,7 +179,7 @@ final class PrometheusFixture implements AutoCloseable {
         }
     }
 
-    /** What an expression is now; NaN where it has no series. */
+    /** The current value of an expression, or NaN if it has no series. */
     private double value(HostPort prometheus, String expression) throws IOException {
         String query = "/api/v1/query?query=" + URLEncoder.encode(expression, StandardCharsets.UTF_8);
         return get(prometheus, query).at("/result/0/value/1").asDouble(Double.NaN);

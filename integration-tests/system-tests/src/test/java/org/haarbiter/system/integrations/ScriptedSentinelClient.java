@@ -15,7 +15,7 @@ import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.Checkout;
 
-/** An application of another ecosystem: a script of {@code src/test/clients} that sets the keys that it is given by line. */
+/** A non-Java application: a script in {@code src/test/clients} that sets one key for each input line. */
 final class ScriptedSentinelClient implements SentinelClient {
     private static final long EXIT_TIMEOUT_SECONDS = 5;
 
@@ -29,12 +29,12 @@ final class ScriptedSentinelClient implements SentinelClient {
         this.responses = new BufferedReader(new InputStreamReader(process.getInputStream(), StandardCharsets.UTF_8));
     }
 
-    /** With ioredis, in Node.js. */
+    /** Uses ioredis on Node.js. */
     static SentinelClient ioredis(List<HostPort> sentinels, String group) throws IOException {
         return start(ServerBinaries.onPath("node"), "ioredis.cjs", sentinels, group);
     }
 
-    /** With redis-py, in the Python whose packages are Debian's. */
+    /** Uses redis-py on Debian's Python. */
     static SentinelClient redisPy(List<HostPort> sentinels, String group) throws IOException {
         return start(Path.of("/usr/bin/python3"), "redis_py.py", sentinels, group);
     }
@@ -68,7 +68,7 @@ final class ScriptedSentinelClient implements SentinelClient {
         }
     }
 
-    /** Ends the script; a write under way fails. */
+    /** Stops the script. An in-flight write fails. */
     @Override
     public void close() throws IOException {
         process.destroyForcibly();

@@ -19,23 +19,22 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.JedisSentinelPool;
 
-/** An application that knows the Sentinels and the name of its group, and nothing else. Its client library is as it comes. */
-@SuppressWarnings("deprecation") // what most applications have
+/** An application that knows only the Sentinel addresses and its group name, and uses an unmodified client library. */
+@SuppressWarnings("deprecation") // JedisSentinelPool is deprecated but still widely used
 interface SentinelClient extends AutoCloseable {
-    /** How long a command may take before the application gives it up and tries anew. */
+    /** The application's command timeout, after which it retries. */
     Duration TIMEOUT = Duration.ofMillis(500);
 
-    /** Writes; throws where it isn't known to be written. */
+    /** Sets a key, and throws an exception unless the write was acknowledged. */
     void write(String key) throws Exception;
 
     @Override
     void close() throws IOException;
 
-    /** Opens one. */
     interface Factory {
         SentinelClient open(List<HostPort> sentinels, String group) throws Exception;
 
-        /** Tries again: what a library does for the first time can take longer than its limits on a busy machine. */
+        /** Retries, because a library's first connection can exceed its timeouts on a busy machine. */
         default SentinelClient openWithRetries(List<HostPort> sentinels, String group) throws Exception {
             long deadline = System.nanoTime() + 60_000_000_000L;
             while (true) {

@@ -31,14 +31,14 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.JedisPubSub;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Unmodified clients of Redis Sentinel find the primary through the masters, and follow a failover and a planned switch. */
+/** Unmodified Redis Sentinel clients find the primary through the masters, and follow a failover and a switchover. */
 @Tag("servers")
 class SentinelClientsIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long PAUSE_MILLIS = 5;
     private static final int MEMBERS = 3;
 
-    /** An application that writes all the time. */
+    /** An application that writes continuously. */
     private static final class Application implements AutoCloseable {
         private final String name;
         private final SentinelClient client;
@@ -82,7 +82,7 @@ class SentinelClientsIT {
                             .isPositive());
         }
 
-        /** The longest silence since it was asked last, in ms. */
+        /** The longest gap between writes since the previous call, in milliseconds. */
         double takeMaxGapMillis() {
             double maxGapMillis = maxGapNanos / 1e6;
             maxGapNanos = 0;
@@ -97,7 +97,7 @@ class SentinelClientsIT {
         }
     }
 
-    /** Hears what each master publishes of a switch, and when. */
+    /** Subscribes to every master and records its switch notifications with their times. */
     private static final class SwitchSubscribers implements AutoCloseable {
         private record Notification(HostPort master, String message, long timestampMillis) {}
 
@@ -136,7 +136,7 @@ class SentinelClientsIT {
                         },
                         "+switch-master");
             } catch (JedisException e) {
-                // How a subscription ends; one that ends too early is missed below.
+                // Subscriptions normally end this way. One that ends early shows up as a missing notification.
                 subscribed.countDown();
             }
         }
@@ -145,7 +145,10 @@ class SentinelClientsIT {
             assertThat(subscribed.await(TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
         }
 
-        /** Waits until every master has told of this switch, and prints how long after the leader had proposed its end. */
+        /**
+         * Waits until every master has announced this switch, and prints the delay since the leader proposed its
+         * completion.
+         */
         void awaitNotified(TestCluster cluster, SwitchView switchView) throws InterruptedException {
             DatabaseServer from = cluster.database(switchView.from());
             DatabaseServer to = cluster.database(switchView.to());
@@ -183,7 +186,7 @@ class SentinelClientsIT {
         }
     }
 
-    /** The newest switch away from this server. A busy machine can bring another after it. */
+    /** The latest switch away from this server. A busy machine can cause another one after it. */
     private static SwitchView switchFrom(TestCluster cluster, DatabaseServer oldPrimary) {
         return cluster.api().switches(TestCluster.GROUP).stream()
                 .filter(view ->
@@ -210,7 +213,7 @@ class SentinelClientsIT {
             try (SwitchSubscribers subscribers = new SwitchSubscribers(cluster.masters().sentinelAddresses())) {
                 subscribers.awaitSubscribed();
                 for (Map.Entry<String, SentinelClient.Factory> entry : factories.entrySet()) {
-                    // Each of these libraries is slow to start, and some want every server to be there.
+                    // These libraries start slowly, and some require every server to be up.
                     cluster.recover(TIMEOUT);
                     applications.put(
                             entry.getKey(),
@@ -221,7 +224,7 @@ class SentinelClientsIT {
                 awaitAll(applications, System.nanoTime());
                 applications.values().forEach(Application::takeMaxGapMillis);
 
-                // Now: on a machine that starts all of this at once another may have taken over meanwhile.
+                // Read the primary only now, because starting all the clients can cause a failover.
                 DatabaseServer first = cluster.awaitPrimary(TIMEOUT);
                 long epochBefore = cluster.api()
                         .await(TestCluster.GROUP, "is there", TIMEOUT, group -> true)

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The service's cache on a real Redis, where much comes late and out of order. Time is counted in writes, so the figures are the same on every
- * machine.
+ * Tests the service's cache on a real Redis with delayed and reordered updates. Time is counted in writes, so the
+ * results are the same on every machine.
  */
 @Tag("servers")
 class MemberCacheIT {
@@ -42,7 +42,7 @@ class MemberCacheIT {
     private static final int WRITES = 8 * WRITES_PER_SECOND;
     private static final int READS_PER_WRITE = 10;
 
-    /** A version of a member that reaches the cache after so many writes. */
+    /** A version of a member that reaches the cache after the given number of writes. */
     private record DelayedUpdate(int due, int member, long version) {}
 
     private interface Call<T> {
@@ -53,7 +53,7 @@ class MemberCacheIT {
     private final PriorityQueue<DelayedUpdate> pending =
             new PriorityQueue<>(Comparator.comparingInt(DelayedUpdate::due));
 
-    /** By member, when each of its versions after the first was written. */
+    /** The write time of each version after the first, by member. */
     private final List<List<Integer>> writeTimes = new ArrayList<>();
 
     private int outOfOrder;
@@ -107,7 +107,7 @@ class MemberCacheIT {
         assertThat(percent).isGreaterThan(95);
     }
 
-    /** The service tells the cache at once, which fails now and then. The stream tells it again. */
+    /** The service updates the cache immediately, which sometimes fails. The stream delivers the update again. */
     private void write(int now) {
         int member = random.nextInt(MEMBERS);
         writeTimes.get(member).add(now);
@@ -117,7 +117,7 @@ class MemberCacheIT {
         pending.add(new DelayedUpdate(now + lag(), member, version(member, now)));
     }
 
-    /** A miss is filled from a source that lags, and one fill in 500 pauses for up to 2.5 s. Returns the hits. */
+    /** Fills a miss from a lagging source; one fill in 500 pauses for up to 2.5 s. Returns the number of hits. */
     private int read(RedisCache cache, int now) throws DerivedStoreException {
         List<String> members = random.ints(READS_PER_WRITE, 0, MEMBERS)
                 .mapToObj(Integer::toString)
@@ -149,7 +149,7 @@ class MemberCacheIT {
         });
     }
 
-    /** Up to a second, and up to three for one in fifty. */
+    /** Up to one second, and up to three seconds in one case of fifty. */
     private int lag() {
         return random.nextInt((random.nextInt(50) == 0 ? 3 : 1) * WRITES_PER_SECOND);
     }
@@ -161,7 +161,7 @@ class MemberCacheIT {
                         .count();
     }
 
-    /** The cache gives up after 100 ms, which a busy machine takes at times. */
+    /** The cache client times out after 100 ms, which a busy machine sometimes exceeds. */
     private static <T> T withRetries(Call<T> call) throws DerivedStoreException {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (true) {

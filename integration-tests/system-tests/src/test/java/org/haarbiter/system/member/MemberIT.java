@@ -20,12 +20,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The member data path as a user runs it, while the primaries of its members, of its near cache and of its stream are killed.
- * {@code ElasticsearchFaultsIT} has the same consumer while search clusters fail.
+ * Runs the member service as a user would, while the primaries of its shards, its local cache and its stream are
+ * killed. {@code ElasticsearchFaultsIT} covers the same consumer during search cluster failures.
  */
 @Tag("servers")
 class MemberIT {
-    /** Requests before each strike. */
+    /** The number of requests before each fault. */
     private static final int REQUESTS_PER_FAULT = 5 * MemberFleet.RATE;
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -100,7 +100,7 @@ class MemberIT {
         return send(HttpRequest.newBuilder(URI.create(fleet.url() + path)).build());
     }
 
-    /** Asks again where a server behind the service was late, as each client must. */
+    /** Retries if a backend server timed out, as every client must. */
     private static String send(HttpRequest request) throws Exception {
         return Polling.await("the service accepts " + request, TIMEOUT)
                 .pollInterval(Duration.ofMillis(100))
@@ -110,12 +110,13 @@ class MemberIT {
                 .body();
     }
 
-    /** The judge must see what is wrong, or it says nothing. */
+    /** A checker that cannot detect corruption would prove nothing. */
     private static void verifyCorruptionIsDetected(MemberFleet fleet, String ledger) throws Exception {
         SqlServer primary = fleet.primary();
         int corrupted = 0;
         for (int i = 0; i < 8; i++) {
-            // The account's shard doesn't know of it, and the copies have that member at the same version without it.
+            // Adds a binding that is missing from the account's shard and from the derived stores, without changing the
+            // member's version.
             primary.executeAsRoot(
                     "INSERT INTO member_%d.binding (member_id, platform, account, token) SELECT member_id, 'raw', 'a%d', 'raw' FROM member_%d.member LIMIT 1"
                             .formatted(i, i, i));

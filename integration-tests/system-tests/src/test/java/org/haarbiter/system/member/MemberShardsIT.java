@@ -57,7 +57,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** What the transactions of the member service do on a real server: {@code BindingsTest} takes that for granted. */
+/** Tests the member service's transactions on a real server. {@code BindingsTest} assumes this behaviour. */
 @Tag("servers")
 @Tag("gate")
 class MemberShardsIT {
@@ -108,12 +108,12 @@ class MemberShardsIT {
                 %s""".formatted(TIMEOUT_MILLIS, groups));
     }
 
-    /** All schemas of the one server. */
+    /** Creates all schemas on the one server. */
     private MemberSettings createAllSchemas(SqlServer primary) throws IOException {
         Path file = settings("  a: {writes: %s, port: %d, buckets: 0-4095, schemas: 4}\n"
                 .formatted(primary.address().host(), primary.address().port()));
         MemberSettings settings = MemberSettings.read(file);
-        // No broker is there, and none is needed.
+        // No broker listens there; the test needs none.
         Files.writeString(file, "stream: {name-servers: [\"127.0.0.1:9\"]}\n", StandardOpenOption.APPEND);
         assertThat(MemberMain.execute("--config", file.toString(), "schema", "--stream", "local"))
                 .isZero();
@@ -140,7 +140,7 @@ class MemberShardsIT {
                 .isEqualTo(Result.VOID);
         assertThat(bindings.bind(1, BERTA, "key-c").result()).isEqualTo(Result.PLATFORM_TAKEN);
         assertThat(bindings.memberOf(ANNA)).isEqualTo(1);
-        // Nothing was left of what was refused.
+        // The rejected requests left no state behind.
         assertThat(bindings.bind(2, BERTA, "key-d")).isEqualTo(new BindResponse(Result.BOUND, 2));
 
         Account earlyAccount = new Account("other", "carla");
@@ -189,13 +189,13 @@ class MemberShardsIT {
             assertThat(bindings.unbind(member, reusedAccount, "off-" + member).result())
                     .isEqualTo(Result.FREE);
         }
-        // Member 100 has as many as are usual, 101 one more.
+        // Member 100 is at the anomaly threshold, and member 101 exceeds it by one.
         for (int i = 0; i < 21; i++) {
             assertThat(bindings.bind(i < 10 ? 100 : 101, new Account("many" + i, "a"), "many-" + i)
                             .result())
                     .isEqualTo(Result.BOUND);
         }
-        await("the former members are written down", () -> report.find().size() == 2);
+        await("the former members are recorded", () -> report.find().size() == 2);
         assertThat(report.find())
                 .extracting(AnomalyReport.Anomaly::message)
                 .containsExactlyInAnyOrder(
@@ -242,7 +242,7 @@ class MemberShardsIT {
                         + URLEncoder.encode(duplicate.account().name(), StandardCharsets.UTF_8));
         audit.unlockAllExcept(audit.run());
         assertThat(get(account)).contains(" is locked: ");
-        // Where the one gives it up whom the account's shard names, it is the other one's, and nobody else's.
+        // If the recorded owner unbinds the account, it passes to the other member.
         long owner = Objects.requireNonNull(shards.bindings().owner(duplicate.account()))
                 .member();
         assertThat(bindings.unbind(owner, duplicate.account(), "gives-up").result())
@@ -258,7 +258,7 @@ class MemberShardsIT {
         assertThat(audit.run()).isEmpty();
     }
 
-    /** Each ledger claims one thing that isn't so. Member 1 has no account, at version 3; member 2 has {@link #BERTA}. */
+    /** Each ledger contains one false claim. Member 1 has no account, at version 3; member 2 has {@link #BERTA}. */
     private static void verifyCheckerDetectsViolations(
             MemberSettings settings, ShardStore shards, ConsistencyAudit audit) throws Exception {
         LedgerEntry valid = ledgerEntry(0, true, 2, BERTA, "ok", 2);
@@ -277,7 +277,7 @@ class MemberShardsIT {
                 " 1 members with a version regression",
                 List.of(ledgerEntry(0, true, 1, ANNA, "ok", 3), ledgerEntry(10, false, 1, ANNA, "ok", 2)),
                 " 1 members with a version regression",
-                // Two were lost, and their removal found nothing to do.
+                // Two bindings were lost, so their unbind requests found nothing to remove.
                 List.of(
                         ledgerEntry(0, true, 1, ANNA, "ok", 2),
                         ledgerEntry(10, false, 1, ANNA, "ok", 3),
@@ -300,7 +300,7 @@ class MemberShardsIT {
                 millis, millis, bind, member, account.platform(), account.name(), "key", outcome, version);
     }
 
-    /** They would move most keys to where nothing is known of them. */
+    /** Changing the buckets would route most keys to shards that do not have them. */
     private void verifyBucketChangeIsRejected(SqlServer primary) throws Exception {
         Path file = settings("  a: {writes: %s, port: %d, buckets: 0-4095, schemas: 8}\n"
                 .formatted(primary.address().host(), primary.address().port()));
@@ -312,7 +312,10 @@ class MemberShardsIT {
                 .hasMessageContaining("buckets 0-511 in the settings (must be buckets 0-1023");
     }
 
-    /** Nobody waits for a group that is known to be away, so the service itself must find out when it is back. */
+    /**
+     * Requests fail fast for a group that is known to be down, so the service must detect its recovery in the
+     * background.
+     */
     private void verifyRecoveredGroupIsUsedAgain(MemberSettings settings, SqlServer primary) throws Exception {
         URI url = serve(settings, register(new ShardStore(settings, 1_000)));
         primary.freeze();
@@ -321,7 +324,7 @@ class MemberShardsIT {
         await("the group is back", () -> status(url, 1).join() == 200);
     }
 
-    /** The cache of these settings is down all the time. */
+    /** The cache in these settings is always down. */
     @Test
     void anotherProcessFinishesAuditAfterCrash() throws Exception {
         SqlServer primary = startPrimary("127.0.212.1");
@@ -333,9 +336,9 @@ class MemberShardsIT {
         shards.executeUnchecked(settings.shards().ofAccount(BERTA), "DELETE FROM {}.owner");
 
         ChildProcess first = startService(18_081);
-        // It looks a second time after 15 s, before it mends anything.
+        // The audit checks again after 15 s before it repairs anything.
         await(
-                "the first one audits",
+                "the first process starts the audit",
                 () -> primary.queryAsRoot("SELECT COUNT(*) FROM member_0.job WHERE picked")
                         .equals("1"));
         ChildProcess second = startService(18_082);
@@ -368,7 +371,7 @@ class MemberShardsIT {
         Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(100)).until(condition);
     }
 
-    /** The service's threads, connections and turns are for all groups. */
+    /** All groups share the service's threads, connections and concurrency slots. */
     @Test
     void unresponsiveGroupDoesNotSlowOtherGroups() throws Exception {
         SqlServer primary = startPrimary("127.0.212.1");
@@ -398,14 +401,14 @@ class MemberShardsIT {
                 LockSupport.parkNanos(30_000_000);
             }
             assertThat(stalledRequests).allMatch(request -> request.join() == 503);
-            // Java and the machine may stop now and then, but where threads are missing each request waits.
+            // Occasional JVM or machine pauses delay a few requests, but thread starvation would delay all of them.
             latencies.sort(null);
             assertThat(Duration.ofNanos(latencies.get(latencies.size() / 2)))
                     .isLessThan(Duration.ofMillis(TIMEOUT_MILLIS / 10));
         }
     }
 
-    /** A server that replicates nothing stands for a replica that lags. */
+    /** A server that does not replicate stands in for a lagging replica. */
     @Test
     void readsLocalReplicaUnlessItLacksRequestedVersion() throws Exception {
         SqlServer primary = startPrimary("127.0.212.1");
@@ -430,15 +433,15 @@ class MemberShardsIT {
                 .isEqualTo(2);
         assertThat(shards.members().create(2, "m2")).isEqualTo(1);
 
-        // The first connection may be late on a busy machine; the primary answers then.
-        await("the replica answers with its version", () -> read(url, 1, 1).matches("replica .*\"version\":1,.*"));
+        // The first connection can be slow on a busy machine, and the primary then serves the read.
+        await("the replica returns its version", () -> read(url, 1, 1).matches("replica .*\"version\":1,.*"));
         assertThat(read(url, 1, 2)).startsWith("shard").contains("berta");
         assertThat(read(url, 2, 1)).startsWith("shard").contains("\"version\":1");
         replica.freeze();
         assertThat(read(url, 1, 1)).startsWith("shard").contains("berta");
     }
 
-    /** Returns where members are asked for. */
+    /** Starts the service and returns the URL of its members resource. */
     private URI serve(MemberSettings settings, ShardStore shards) throws IOException {
         DerivedStores stores = register(new DerivedStores(settings));
         Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
@@ -452,7 +455,7 @@ class MemberShardsIT {
                 .body();
     }
 
-    /** Who has answered, and what. */
+    /** Returns the server that handled the read, and the response body. */
     private String read(URI url, long member, long minVersion) throws IOException, InterruptedException {
         HttpResponse<String> response = client.send(
                 HttpRequest.newBuilder(url.resolve(Long.toString(member)))

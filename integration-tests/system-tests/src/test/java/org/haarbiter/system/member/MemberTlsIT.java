@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The member service gives its password to servers that prove who they are, and to nobody else. */
+/** The member service sends its password only to authenticated servers. */
 @Tag("servers")
 class MemberTlsIT {
     private static final String HOST_PREFIX = "127.0.1.";
@@ -39,7 +39,7 @@ class MemberTlsIT {
         TestCa ca = new TestCa(workDir, "servers");
         List<ServerSpec> specs = new ArrayList<>();
         for (int i = 1; i <= 2; i++) {
-            // The second has a certificate of another host.
+            // The second server has a certificate for another host.
             TlsSettings tls = ca.issue("server-" + i, "RSA", "ip:" + HOST_PREFIX + (i == 1 ? 1 : 9));
             specs.add(ServerSpec.of("member-" + i, new HostPort(HOST_PREFIX + i, PORT), i, workDir)
                     .withSettings(
@@ -59,7 +59,7 @@ class MemberTlsIT {
             CommandOutput result = CommandOutput.run(new ProcessBuilder(
                     Checkout.launcher("member"), "--config", settings(1).toString(), "schema"));
             assertThat(result.exitCode()).as(result.combined()).isZero();
-            // In this process, since a command would try for half a minute.
+            // Run in this process, because the command would retry for half a minute.
             MemberSettings impostorSettings = MemberSettings.read(settings(2));
             try (ShardStore shards = new ShardStore(impostorSettings, TIMEOUT_MILLIS)) {
                 assertThatThrownBy(() ->

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a user sees who gave wrong input, or whose surroundings fail: each time a sentence that says what to do. */
+/** Invalid input and environment failures each produce a message that says what to do. */
 @Tag("servers")
 class BadInputIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -227,7 +227,7 @@ class BadInputIT {
         URI metrics =
                 URI.create("http://" + replica.address().host() + ":" + (17_400 + replica.serverId()) + "/metrics");
         await("the agent counts two masters", () -> fetch(metrics).contains("ha_agent_masters_connected 2.0"));
-        // Time for many attempts: the agent must not write a line for each.
+        // Allow many connection attempts; the agent must not log each one.
         await("five seconds have passed", () -> System.nanoTime() - start > TimeUnit.SECONDS.toNanos(5));
         assertThat(linesAboutM3(log) - before)
                 .as(Files.readString(log))
@@ -263,7 +263,7 @@ class BadInputIT {
         Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(100)).until(condition::isMet);
     }
 
-    /** Asks the real hactl until its output holds the text; returns the output. */
+    /** Runs hactl until its output contains the text, and returns the output. */
     private static String awaitOutput(TestCluster cluster, String text, String... arguments) throws Exception {
         long start = System.nanoTime();
         while (true) {
@@ -283,7 +283,7 @@ class BadInputIT {
     }
 
     private static void awaitMetric(TestCluster cluster, String line) throws Exception {
-        await("a master's metrics say " + line, () -> {
+        await("a master's metrics contain " + line, () -> {
             for (String console : cluster.api().statusUrls()) {
                 if (fetch(URI.create(console).resolve("/metrics")).contains(line)) {
                     return true;

@@ -34,7 +34,7 @@ import org.openqa.selenium.logging.LogType;
 import org.openqa.selenium.logging.LoggingPreferences;
 import org.openqa.selenium.support.ui.WebDriverWait;
 
-/** Debian's Chromium, used as an operator would. Each step waits until it can be done. */
+/** Drives Debian's Chromium like an operator. Each step waits until it is possible. */
 final class Browser implements AutoCloseable {
     static final List<String> VIEWS =
             List.of("Switches", "Sites", "DNS", "Endpoints", "Masters", "Drills", "Reports", "Fleet");
@@ -44,7 +44,9 @@ final class Browser implements AutoCloseable {
 
     private final ChromeDriver driver;
 
-    /** @param resolverRules what the browser's resolver answers, such as {@code MAP console.test 127.0.0.1} */
+    /**
+     * @param resolverRules the browser's host resolver rules, such as {@code MAP console.test 127.0.0.1}
+     */
     Browser(String... resolverRules) {
         ChromeOptions options = new ChromeOptions();
         options.setBinary(ServerBinaries.onPath("chromium").toFile());
@@ -78,7 +80,7 @@ final class Browser implements AutoCloseable {
                 open(address);
                 return !text(".brand").isEmpty();
             } catch (WebDriverException e) {
-                return false; // nobody listens yet
+                return false; // the master is not listening yet
             }
         });
     }
@@ -88,7 +90,7 @@ final class Browser implements AutoCloseable {
         return driver.executeScript(script, arguments);
     }
 
-    /** The text of all elements that a selector finds. */
+    /** The text of all elements that match the selector. */
     String text(String selector) {
         return String.valueOf(run(
                 "return [...document.querySelectorAll(arguments[0])].map(each => each.innerText ?? each.textContent).join('\\n')",
@@ -129,7 +131,7 @@ final class Browser implements AutoCloseable {
         });
     }
 
-    /** Replaces what a field holds. */
+    /** Replaces the content of a field. */
     void type(String selector, String text) {
         await("to type into " + selector, () -> {
             WebElement field = driver.findElement(By.cssSelector(selector));
@@ -160,7 +162,7 @@ final class Browser implements AutoCloseable {
                 Map.of("width", width, "height", height, "deviceScaleFactor", 1, "mobile", false));
     }
 
-    /** The page has no finding of axe-core in either colour scheme, and is no wider than a phone. */
+    /** Asserts that axe-core reports no violation in either colour scheme, and that the page fits a phone's width. */
     void assertUsable(String description) {
         if (!Boolean.TRUE.equals(run("return !!window.axe"))) {
             try (InputStream axe = Objects.requireNonNull(Browser.class.getResourceAsStream("/axe.min.js"))) {
@@ -184,7 +186,7 @@ final class Browser implements AutoCloseable {
         resize(1_400, 900);
     }
 
-    /** How many sheets of A4 the page takes. */
+    /** The number of A4 pages when printed. */
     long printedPageCount() {
         Object pdf = driver.executeCdpCommand("Page.printToPDF", Map.of("preferCSSPageSize", true))
                 .get("data");
@@ -194,7 +196,7 @@ final class Browser implements AutoCloseable {
                 .count();
     }
 
-    /** Runs a script in each page that is opened from now on, before the page's own. */
+    /** Runs a script in every page opened later, before the page's own scripts. */
     void addInitScript(String script) {
         driver.executeCdpCommand("Page.addScriptToEvaluateOnNewDocument", Map.of("source", script));
     }
@@ -207,7 +209,7 @@ final class Browser implements AutoCloseable {
         Files.write(file, driver.getScreenshotAs(OutputType.BYTES));
     }
 
-    /** What the browser's console has got since the last call, without the answers of masters that elect a leader just then. */
+    /** The browser console's errors since the last call, excluding responses sent during a leader election. */
     List<String> consoleErrors() {
         return driver.manage().logs().get(LogType.BROWSER).getAll().stream()
                 .map(LogEntry::getMessage)

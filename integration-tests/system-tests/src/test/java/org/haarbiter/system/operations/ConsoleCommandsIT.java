@@ -39,8 +39,8 @@ import org.openqa.selenium.By;
 import org.openqa.selenium.Keys;
 
 /**
- * Every act of the console in a real browser, as viewer, operator and admin. Masters are processes with TLS and tokens, reached by one name;
- * agents are real, and their servers are in memory.
+ * Runs every console command in a real browser, as viewer, operator and admin. The masters are processes with TLS and
+ * tokens behind one host name. The agents are real, and their servers are in memory.
  */
 @Tag("servers")
 class ConsoleCommandsIT {
@@ -197,7 +197,7 @@ class ConsoleCommandsIT {
         }
     }
 
-    /** Who takes the grey off a button gets no further: the masters decide. */
+    /** Enabling a disabled button does not help, because the masters enforce the roles. */
     private void verifyCommandsAboveRoleAreDisabledAndDenied(AccessRole role) {
         for (String path : List.of(GROUP_PAGE, "/sites/north", "/dns", "/endpoints", "/masters", "/")) {
             navigate(path);
@@ -212,7 +212,7 @@ class ConsoleCommandsIT {
                         Objects.requireNonNull(AccessRole.byCommand().get(String.valueOf(button.get(0))));
                 if (requiredRole.compareTo(role) > 0) {
                     assertThat(button.get(1))
-                            .as("%s is grey for %s", button, role)
+                            .as("%s is disabled for %s", button, role)
                             .isEqualTo(true);
                     assertThat(String.valueOf(button.get(2))).contains("requires " + requiredRole.label());
                 } else {
@@ -271,7 +271,7 @@ class ConsoleCommandsIT {
         assertThat(submitViaApi("{command: 'fence', group: 'orders', member: 'orders-west', expectedEpoch: 2}"))
                 .contains("the plan was made at epoch 2");
         browser.await(
-                "another's switch",
+                "another operator's switchover",
                 () -> submitViaApi("{command: 'switchover', group: 'orders'}").contains("started"));
         browser.await(".dialog", "The group has switched since you opened this");
         assertThat(browser.isEnabled(".submit")).isFalse();
@@ -279,7 +279,10 @@ class ConsoleCommandsIT {
         awaitHealthy();
     }
 
-    /** An act beside the dialog, as another operator's would be. Its plan is asked first, since a refusal would stand in the browser's console. */
+    /**
+     * Submits a command as another operator while a dialog is open. A dry run comes first, because a rejection would
+     * appear in the browser console.
+     */
     private String submitViaApi(String commandJson) {
         return String.valueOf(browser.run("""
         const act = {...%s, actor: 'another', reason: 'meanwhile'};
@@ -331,7 +334,7 @@ class ConsoleCommandsIT {
         runCommand("note", "");
         browser.await("main td", "the-operator: a test");
         browser.assertUsable("a switch");
-        assertThat(browser.printedPageCount()).as("sheets of paper").isEqualTo(1);
+        assertThat(browser.printedPageCount()).as("printed pages").isEqualTo(1);
         browser.run("navigator.clipboard.writeText = () => Promise.reject(new Error('as without HTTPS'))");
         assertThat(copyText("Copy as Markdown"))
                 .contains("**orders, switch 7**", "- State of " + newPrimary, "| switch-completed |");
@@ -345,7 +348,7 @@ class ConsoleCommandsIT {
         browser.await(".manual-copy", "Ctrl-C");
         String text = String.valueOf(browser.run("return document.querySelector('.manual-copy textarea').value"));
         browser.click(".manual-copy button");
-        browser.await("it to close", () -> browser.text(".manual-copy").isEmpty());
+        browser.await("the panel to close", () -> browser.text(".manual-copy").isEmpty());
         return text;
     }
 
@@ -358,7 +361,7 @@ class ConsoleCommandsIT {
         awaitCompletion("stop-evacuation");
         runCommand("failback", "");
         browser.await(
-                "the groups' return", () -> browser.text("[data-command=failback]").isEmpty());
+                "the failback", () -> browser.text("[data-command=failback]").isEmpty());
         runCommand("evacuate", "");
         browser.await("main", "All groups have been evacuated");
         runCommand("end-evacuation", "");
@@ -431,10 +434,10 @@ class ConsoleCommandsIT {
     }
 
     /**
-     * Gives an act through its dialog.
+     * Runs a command through its dialog.
      *
-     * @param row what the button's row of a table begins with; empty for the page's first such button
-     * @param fields ids and values, in turn
+     * @param row the start of the table row that has the button; empty for the first such button on the page
+     * @param fields alternating field IDs and values
      */
     private void runCommand(String action, String row, String... fields) {
         String rowXpath = row.isEmpty() ? "" : "//tr[normalize-space(td[1])='" + row + "']";
@@ -447,7 +450,7 @@ class ConsoleCommandsIT {
         for (int i = 0; i < fields.length; i += 2) {
             if (fields[i].equals("at")) {
                 browser.await(".dialog", "Start time in UTC");
-                // What keys make a date depends on the browser's language.
+                // The keystrokes for a date depend on the browser's locale.
                 browser.run(
                         "const at = document.getElementById('at'); at.value = new Date(Date.now() + 864e5).toISOString().slice(0, 16); at.dispatchEvent(new Event('input'))");
             } else {
@@ -460,7 +463,7 @@ class ConsoleCommandsIT {
     private void confirm(String action) {
         browser.type("#reason", "a test");
         browser.await(".terminal", "--reason 'a test'");
-        browser.await("the masters' consent to " + action, () -> {
+        browser.await("a successful dry run of " + action, () -> {
             String name = browser.text(".dialog label b");
             if (!name.isEmpty() && !name.equals(browser.run("return document.getElementById('typed').value"))) {
                 browser.type("#typed", name);
@@ -473,7 +476,7 @@ class ConsoleCommandsIT {
 
     private void awaitCompletion(String action) {
         browser.await(
-                "the answer to " + action,
+                "the response to " + action,
                 () -> !browser.text(".dialog .summary[role=status]").isEmpty());
         assertThat(browser.text(".dialog .accepted"))
                 .as("%s: %s", action, browser.text(".dialog"))

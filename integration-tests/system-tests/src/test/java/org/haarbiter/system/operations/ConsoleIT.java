@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.openqa.selenium.By;
 
-/** A real browser looks at a real group through its failover, the death of the leader, and that of all masters. */
+/** Follows a real group in a real browser through a failover, the loss of the leader, and the loss of all masters. */
 @Tag("servers")
 class ConsoleIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -50,9 +50,9 @@ class ConsoleIT {
                                 (Long)
                                         browser.run(
                                                 "return performance.getEntries().filter(each => each.name.includes('/console/')).reduce((sum, each) => sum + (each.transferSize ?? 0), 0)"))
-                        .as("bytes of the whole program")
+                        .as("total size of the console in bytes")
                         .isBetween(1L, 65_000L);
-                // Now: a browser that starts can take so much of the machine that another master leads.
+                // Do this only now, because starting a browser can load the machine enough to cause a leader change.
                 cluster.masters().transferLeadership(leader, TIMEOUT);
                 browser.await(".masters .leader", leader);
                 verifyFormats(browser);
@@ -111,7 +111,7 @@ class ConsoleIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** Begins and ends on the group's page. */
+    /** Starts and ends on the group's page. */
     private static void verifyDeadMemberShowsInGroupAndSite(Browser browser, TestCluster cluster, String deadMember)
             throws Exception {
         browser.await("tr", "\u2715 dead");
@@ -158,7 +158,7 @@ class ConsoleIT {
                 .isEqualTo(3L);
     }
 
-    /** A column of a table, of the rows that begin so. */
+    /** One column of a table, for the rows that start with the prefix. */
     private static List<String> cells(Browser browser, String table, String column, String rowPrefix) {
         Object cells = browser.run("const [head, ...rows] = document.querySelectorAll('[aria-label=" + table + "] tr');"
                 + "const at = [...head.cells].findIndex(cell => cell.textContent === '" + column + "');"
@@ -168,7 +168,7 @@ class ConsoleIT {
                 .stream().map(String::valueOf).toList();
     }
 
-    /** The one name that has two addresses on every machine is localhost. */
+    /** localhost is the only name that has two addresses on every machine. */
     @Test
     void pageFailsOverToAnotherMasterBehindSameHostName() throws IOException {
         assumeTrue(
@@ -197,7 +197,10 @@ class ConsoleIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** DNS rebinding: a page of a foreign name is open, and that name now leads to a master without {@code access}. */
+    /**
+     * DNS rebinding: a page from a foreign host name is open, and that name now resolves to a master without {@code
+     * access}.
+     */
     private static void verifyDnsRebindingIsRejected(Browser browser, HostPort master) {
         browser.open("http://" + FOREIGN_HOST + ":" + master.port() + "/health");
         assertThat(browser.run("""

@@ -29,11 +29,11 @@ class ConsoleScreenshots {
             "http://" + LoopbackMasters.host(1) + ":" + LoopbackMasters.ADMIN_PORT + "/console/";
     private static final int PAGE_LOADS = 15;
 
-    /** Thousands of heartbeats a second would take the processors that the browser is measured on. */
+    /** Thousands of heartbeats per second would take CPU time from the browser being measured. */
     private static final String SLOW_HEARTBEATS =
             "timing: {profile: wan, heartbeat-interval-millis: 5000, heartbeat-timeout-millis: 15000, lease-millis: 30000}\n";
 
-    /** Notes the time of the first frame after the map has come into the page. */
+    /** Records the time of the first frame after the fleet map is added to the page. */
     private static final String PAINT_TIMER_SCRIPT = """
         new MutationObserver((_, observer) => {
           if (!document.querySelector('.map a')) return;
@@ -101,7 +101,7 @@ class ConsoleScreenshots {
         for (int i = 0; i < PAGE_LOADS; i++) {
             browser.open("about:blank");
             browser.clearCache();
-            // Nobody has looked lately, and the last page has ended.
+            // Let the cached status expire, as when no console has been open recently.
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1_300));
             browser.open(CONSOLE);
             millis[i] = ((Number)

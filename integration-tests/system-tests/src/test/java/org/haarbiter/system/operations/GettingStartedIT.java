@@ -57,7 +57,10 @@ import redis.clients.jedis.exceptions.JedisException;
 class GettingStartedIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /** From the adoption to the first acknowledged write. A replica that waits for its next try costs a minute. */
+    /**
+     * The maximum time from adoption to the first acknowledged write. A replica that waits for its reconnect interval
+     * would take a minute.
+     */
     private static final long FIRST_WRITE_MILLIS = 45_000;
 
     private static final int PORT = 21_890;
@@ -66,7 +69,7 @@ class GettingStartedIT {
     private static final String REASON = "a new group";
     private static final HostPort ADMIN = new HostPort("127.0.64.9", 7301);
 
-    /** What belongs to this machine, and to three servers on it. */
+    /** Settings that let three servers run on this machine. */
     private static final String SMALL_MYSQL_CONFIG =
             "mysqlx=OFF\nsecure_file_priv=NULL\ninnodb_buffer_pool_size=32M\ninnodb_redo_log_capacity=64M\n";
 
@@ -142,7 +145,7 @@ class GettingStartedIT {
         });
     }
 
-    /** Two clusters of a node each; between them the stream, and `member consume` as its consumer. */
+    /** Two single-node clusters, connected by the stream and `member consume`. */
     @Test
     void elasticsearchTutorialWorks() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-start-");
@@ -230,7 +233,7 @@ class GettingStartedIT {
         cluster.awaitReady(TIMEOUT);
         Matcher index = Pattern.compile("curl -X PUT 'http://[\\d.:]+([^']+)'[^']*'[^']*' -d '([^']+)'")
                 .matcher(page);
-        assertThat(index.find()).as("the page makes an index").isTrue();
+        assertThat(index.find()).as("the page creates an index").isTrue();
         ElasticsearchNode.Response response = cluster.nodes().get(0).request("PUT", index.group(1), index.group(2));
         assertThat(response.isSuccess()).as("%s", response).isTrue();
     }
@@ -256,7 +259,7 @@ class GettingStartedIT {
         return process;
     }
 
-    /** As the page wants it of clients: into the topic, and to the cluster that takes the writes. */
+    /** Writes to the topic and to the primary cluster, as the page requires of clients. */
     private static void writeOrder(RocketMqTopic topic, ElasticsearchCluster cluster, int number) throws Exception {
         String body = "{\"order\":" + number + "}";
         Polling.await("the topic accepts order " + number, TIMEOUT)
@@ -291,7 +294,7 @@ class GettingStartedIT {
                         Integer.toString(count)::equals);
     }
 
-    /** A server that its agent has killed is started, as a service manager does. */
+    /** Restarts any server that its agent has killed, as a service manager would. */
     private static void awaitHealthy(ArbiterApi api, String group, List<? extends DatabaseServer> servers) {
         api.await(group, "is healthy", TIMEOUT, view -> {
             servers.stream().filter(server -> !server.isAlive()).forEach(GettingStartedIT::restart);
@@ -309,7 +312,7 @@ class GettingStartedIT {
         }
     }
 
-    /** What the page says between these two. */
+    /** The page's text between these two markers. */
     private static String section(String from, String to) throws IOException {
         String page = tutorial("mysql");
         int start = page.indexOf(from);
@@ -325,7 +328,10 @@ class GettingStartedIT {
         throw new AssertionError("the page has an account '" + user + "' that the testkit does not define");
     }
 
-    /** The lab makes the data; then the server starts with the configuration that the page names. */
+    /**
+     * The testkit initializes the data directory, and the server then starts with the configuration file that the page
+     * names.
+     */
     private static SqlServer startSqlServer(SqlServer server, ServerSpec spec, String conf)
             throws IOException, SQLException {
         server.start();
@@ -361,7 +367,7 @@ class GettingStartedIT {
         return server;
     }
 
-    /** Runs the statements of the page: accounts on every server, and on all but the first whom it follows. */
+    /** Runs the page's statements: creates the accounts on every server, and sets the source on all but the first. */
     private static List<SqlServer> setUpReplication(List<SqlServer> servers, String section) throws SQLException {
         List<String> statements = new ArrayList<>();
         Matcher matcher =
@@ -455,13 +461,13 @@ class GettingStartedIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** By the command of the page: new Redis servers all follow nobody. */
+    /** Uses the page's command, because new Redis servers all start without a source. */
     private static void promoteFirstPrimary(String member) throws Exception {
         assertThat(tutorial("redis")).contains("hactl promote cache-0001 cache-0001-a --reason \"" + REASON + "\"");
         hactl("promote", GROUP, member, "--reason", REASON, "--no-wait");
     }
 
-    /** Until the masters can do it. */
+    /** Retries until the masters accept the command. */
     private static void hactl(String... arguments) throws Exception {
         List<String> command = new ArrayList<>(List.of(Checkout.launcher("hactl")));
         command.addAll(List.of(arguments));
@@ -482,14 +488,14 @@ class GettingStartedIT {
         }
         try (Connection application = DriverManager.getConnection(((SqlServer) server).url(TestAccount.APPLICATION));
                 Statement statement = application.createStatement()) {
-            // Another row each time: one may be there that the client never heard of.
+            // Use a new row each time, because an earlier attempt may have committed without an acknowledgement.
             return statement.executeUpdate("INSERT INTO app.writes VALUES (" + System.nanoTime() + ")") == 1;
         } catch (SQLException e) {
             return false;
         }
     }
 
-    /** The sample of a master for one, without a zone. */
+    /** The master sample, adapted to a single master without a DNS zone. */
     private static String masterSettings() throws IOException {
         String sample = conf("ha-master.yaml");
         String masterLine = "  m1: {raft: \"127.0.64.9:7101\", agents: \"127.0.64.9:7201\", admin: \"" + ADMIN + "\"}";
@@ -499,7 +505,7 @@ class GettingStartedIT {
         return withValues(trimmed, Map.of("data-directory", "raft", "audit-file", "audit.jsonl"));
     }
 
-    /** A sample with other values for these keys, whether they stood there as a comment or not. */
+    /** Sets these keys in a sample, uncommenting them if necessary. */
     private static String withValues(String sample, Map<String, String> values) {
         String settings = sample;
         for (Map.Entry<String, String> entry : values.entrySet()) {

@@ -28,7 +28,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Two clusters of masters are one fleet, and a group of real servers moves between them while clients write. */
+/** Two arbiter clusters form one fleet, and a group of real servers moves between them while clients write. */
 @Tag("servers")
 class MultiClusterIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -64,7 +64,7 @@ class MultiClusterIT {
                 ChildProcess eastMaster = startEast(cluster)) {
             cluster.recover(TIMEOUT);
             SqlServer primary = cluster.awaitSteady(TIMEOUT);
-            // The west's term is to be the higher.
+            // Give the west cluster the higher term.
             cluster.master("m1").kill9();
             cluster.master("m1").awaitExit(TIMEOUT);
             cluster.master("m1").start();
@@ -89,11 +89,11 @@ class MultiClusterIT {
             try (WriteWorkload load = WriteWorkload.start(
                     cluster.dns().writeTarget(),
                     WriteWorkload.Config.of(2, WRITES).withLongTimeouts().withWarmServers(cluster.servers().addresses()))) {
-                // An agent that opened its server less than a lease ago would fence it before its reload.
+                // An agent that enabled writes less than a lease ago would fence its server before reloading.
                 load.awaitAcknowledged(LEASE_SECONDS * WRITES, TIMEOUT);
                 Map<String, Long> failures = Map.copyOf(load.failures());
                 assertThat(hactl(6, MOVE).err()).contains("Add " + EAST_AGENTS + " to 'masters'");
-                // Called off, and begun again.
+                // Cancel the move, then start it again.
                 assertThat(hactl(0, "group", "forget", TestCluster.GROUP, "--cluster", "east", "--reason", "not today")
                                 .out())
                         .contains("is cancelled: it remains managed by cluster west");
@@ -137,7 +137,7 @@ class MultiClusterIT {
 
                 while (!hactl(0, "group", "list", "--cluster", "west").out().contains("No groups")) {
                     assertThat(System.nanoTime() - movedAt)
-                            .as("until the west lists the group no more")
+                            .as("time until the west cluster no longer lists the group")
                             .isLessThan(TIMEOUT.toNanos());
                 }
                 cluster.master("m1").kill9();
@@ -157,7 +157,10 @@ class MultiClusterIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** The run ends after the release. The primary outlasts a lease without masters, and the next run finishes. */
+    /**
+     * The first run stops after the release. The primary survives longer than a lease without masters, and the second
+     * run completes the move.
+     */
     private void verifyInterruptedMoveResumes(WriteWorkload load) throws Exception {
         String[] moveBack = {
             "group", "move", TestCluster.GROUP, "--to", "west", "--reason", "capacity restored", "--timeout", "60"
@@ -219,7 +222,7 @@ class MultiClusterIT {
         return master;
     }
 
-    /** Changes each agent's settings, and has it read them again. */
+    /** Changes each agent's settings and reloads them. */
     private static void setMasters(TestCluster cluster, String masters) throws Exception {
         for (DatabaseServer server : cluster.servers().group().servers()) {
             Path file = cluster.agents().configFile(server.name());

@@ -49,9 +49,9 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * An operator's commands on one MariaDB group. Each command ends as its exit code says, loses no acknowledged write, and is in the audit
- * log with its user and reason. A rejected command changes nothing. The tests share the cluster and run in order; what a command asks of
- * each engine is in {@code EngineContract}.
+ * Runs operator commands on one MariaDB group. Each command's outcome matches its exit code, it loses no acknowledged
+ * write, and the audit log has its user and reason. A rejected command changes nothing. The tests share the cluster and
+ * run in order; {@code EngineContract} covers the engine side of each command.
  */
 @Tag("servers")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -64,7 +64,7 @@ class OperationsIT {
     private static final String ENDPOINTS = "web";
     private static final int WRITES_PER_SECOND = 200;
 
-    /** hactl names the person behind a sudo, so the log must hold this name. */
+    /** hactl records the user who invoked sudo, so the audit log must contain this name. */
     private static final String OPERATOR = "olivia";
 
     @RegisterExtension
@@ -163,7 +163,7 @@ class OperationsIT {
                 .noneMatch(s -> s.origin().actor().contains(OPERATOR));
     }
 
-    /** It ends with this code, and one line on standard error says why. */
+    /** Asserts the exit code and a single line of explanation on standard error. */
     private static void assertError(TestCluster cluster, int exitCode, String fragment, String... arguments)
             throws Exception {
         CommandOutput result = hactl(cluster, arguments);
@@ -252,7 +252,7 @@ class OperationsIT {
         recover(cluster);
     }
 
-    /** As under a backup's lock, or a long ALTER TABLE: a switch to it would wait. */
+    /** As with a backup lock or a long ALTER TABLE. A switch to this replica would have to wait. */
     @Test
     @Order(6)
     void blockedApplierIsReportedAsLag() throws Exception {
@@ -334,7 +334,7 @@ class OperationsIT {
                 .contains("last successful switch", "took over from " + victim.name());
     }
 
-    /** Starts the server again once it has ended, as its service would. */
+    /** Restarts the server when it exits, as a service manager would. */
     private static void supervise(DatabaseServer server) {
         Polling.await(server.name() + " is killed", TIMEOUT)
                 .pollInterval(Duration.ofMillis(20))
@@ -353,7 +353,7 @@ class OperationsIT {
         backgroundLoad.close();
         DatabaseServer last = cluster.awaitPrimary(TIMEOUT);
         assertThat(cluster.topology().clientHost().call(() -> backgroundLoad.findLostWrites(last)))
-                .as("acknowledged and lost of " + backgroundLoad.history().ids().size())
+                .as("acknowledged writes lost out of " + backgroundLoad.history().ids().size())
                 .isEmpty();
     }
 
@@ -464,8 +464,8 @@ class OperationsIT {
         assertThat(log.exitCode()).as(log.err()).isZero();
         assertThat(log.out()).contains(reason, "the network is back", OPERATOR + "@");
         oldPrimary.start();
-        // A commit that the kill interrupted may be in its binary log alone, acknowledged to nobody: then it stays
-        // fenced.
+        // A commit interrupted by the kill may exist only in the old primary's binary log, unacknowledged. The server
+        // then stays fenced.
         cluster.api()
                 .await(
                         GROUP,
@@ -478,7 +478,7 @@ class OperationsIT {
                                                 || ArbiterApi.needsRebuild(m))));
     }
 
-    /** Without its permission the dead primary could take no writes: from here on only the pause keeps the arbiter from a switch. */
+    /** The dead primary's lease has expired, so from now on only the pause prevents a failover. */
     private static void verifyPauseKeepsPrimary(TestCluster cluster, SqlServer oldPrimary, long epoch, String reason)
             throws Exception {
         cluster.api()
@@ -562,7 +562,7 @@ class OperationsIT {
                             .split(" "));
             List<String> fields = new ArrayList<>();
             response.fieldNames().forEachRemaining(fields::add);
-            assertThat(fields).as("members of hactl %s", command).containsExactlyInAnyOrderElementsOf(tokens);
+            assertThat(fields).as("JSON fields of hactl %s", command).containsExactlyInAnyOrderElementsOf(tokens);
             seen.add(command);
         }
         assertThat(seen)
@@ -597,15 +597,14 @@ class OperationsIT {
         retired.terminate();
         assertThat(retryUntilAccepted(cluster, remove).out())
                 .contains(retired.name() + " is no longer a member of group");
-        // Not that the rest is whole: a failover by hand may have left a write on the old primary that nobody
-        // acknowledged.
+        // Do not require full recovery: a manual failover may have left an unacknowledged write on the old primary.
         cluster.api()
                 .await(
                         GROUP,
                         "names " + retired.name() + " no more",
                         TIMEOUT,
                         group -> group.members().size() == MEMBERS - 1
-                                // The primary's agent closes its link to the removed one a moment later.
+                                // The primary's agent closes its connection to the removed member shortly afterwards.
                                 && group.problems().stream()
                                         .noneMatch(problem -> problem.toString().contains(retired.name())));
         assertThat(hactl(cluster, "status").out()).doesNotContain(retired.name());
@@ -626,7 +625,7 @@ class OperationsIT {
         awaitAddresses(cluster, cluster.dns().readName(), List.of());
     }
 
-    /** The masters believe that an agent has ended once they have heard nothing of it for a while. */
+    /** The masters consider an agent stopped only after its heartbeat timeout. */
     private static CommandOutput retryUntilAccepted(TestCluster cluster, String... arguments) throws Exception {
         return Polling.await("hactl " + List.of(arguments) + " succeeds", TIMEOUT)
                 .pollInterval(Duration.ofMillis(50))
@@ -645,14 +644,14 @@ class OperationsIT {
 
     private record LoadResult(WriteHistory history, SortedSet<Long> lost, WriteHistory.Outage outage) {}
 
-    /** What moves the primary while a client writes. */
+    /** An operation that moves the primary while a client writes. */
     @FunctionalInterface
     private interface Operation {
-        /** @return when the outage may begin, by {@link System#nanoTime} */
+        /** Returns the earliest start of the outage, as a {@link System#nanoTime} value. */
         long perform(WriteWorkload load) throws Exception;
     }
 
-    /** Writes before, during and after the act; ends when another server than the old primary has taken writes for a while. */
+    /** Writes before, during and after the operation. Returns once a new primary has accepted writes for a while. */
     private static LoadResult runUnderLoad(TestCluster cluster, SqlServer oldPrimary, Operation operation)
             throws Exception {
         long firstId = cluster.topology().clientHost()
@@ -676,7 +675,7 @@ class OperationsIT {
         return new LoadResult(load.history(), cluster.topology().clientHost().call(() -> load.findLostWrites(newPrimary)), outage);
     }
 
-    /** hactl waited for all of it: nothing is waited for here but the old primary's way back as a replica. */
+    /** hactl has already waited for the switchover, so this only waits for the old primary to rejoin as a replica. */
     private static void verifySwitchoverCompleted(
             TestCluster cluster, CommandOutput result, SqlServer oldPrimary, SqlServer newPrimary) throws Exception {
         assertThat(result.exitCode()).as(result.err()).isZero();
@@ -750,7 +749,7 @@ class OperationsIT {
         CommandOutput result = hactl(cluster, arguments);
         assertThat(result.out().lines()).as(result.err()).hasSize(1);
         JsonNode response = new ObjectMapper().readTree(result.out());
-        // Only check has a severity, and exits by it.
+        // Only check has a severity, which determines its exit code.
         int expected = switch (response.path("severity").asText()) {
             case "warning" -> 8;
             case "critical" -> 9;
@@ -760,7 +759,7 @@ class OperationsIT {
         return response;
     }
 
-    /** A primary that was replaced may have been killed, where writes under way kept it from becoming read-only. */
+    /** A replaced primary may have been killed if in-flight writes kept it from becoming read-only. */
     private static GroupView recover(TestCluster cluster) throws IOException {
         return cluster.recover(TIMEOUT);
     }
@@ -799,7 +798,7 @@ class OperationsIT {
 
     private static CommandOutput hactl(TestCluster cluster, String... arguments) throws Exception {
         CommandOutput result = HactlRunner.captureAs(OPERATOR, cluster, arguments);
-        // What the documentation's examples are taken from.
+        // The documentation's examples are taken from this output.
         System.out.println("$ hactl " + String.join(" ", arguments));
         System.out.println((result.out() + result.err()).indent(2).stripTrailing());
         return result;

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** An old primary comes back with a transaction that nobody else holds, and is rebuilt under load. */
+/** An old primary returns with an errant transaction and is rebuilt under load. */
 @Tag("servers")
 class RebuildIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -45,7 +45,8 @@ class RebuildIT {
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             cluster.recover(TIMEOUT);
             SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
-            // By name only: a client that tries every member would write to the old primary while it is open by hand.
+            // Use DNS only: a client that tries every member would write to the old primary while it is manually made
+            // writable.
             WriteWorkload load = WriteWorkload.start(
                     cluster.dns().writeTarget(),
                     WriteWorkload.Config.of(4, 200)
@@ -98,7 +99,7 @@ class RebuildIT {
             awaitSameRows(oldPrimary, newPrimary);
             assertThat(savedErrantTransactions(workDir, oldPrimary)).contains("an errant row");
             verifyRebuildIsAudited(cluster, oldPrimary);
-            // No position shows the first; the second looks like something that was promised.
+            // The first write is invisible in the position; the second looks like an acknowledged write.
             String binlogSql = "SET sql_log_bin=" + (engine == TestClusterSpec.Engine.MYSQL ? 0 : 1);
             verifyReplicaWithMissingRowsIsRebuilt(cluster, oldPrimary, newPrimary, binlogSql);
         }
@@ -107,7 +108,7 @@ class RebuildIT {
 
     private static void verifyReplicaWithMissingRowsIsRebuilt(
             TestCluster cluster, SqlServer replica, SqlServer primary, String binlogSql) throws Exception {
-        // A replica of MySQL refuses root as well, and its agent closes it again at once.
+        // A MySQL replica rejects root's writes too, and its agent fences it again immediately.
         String enableWritesSql =
                 replica.queryAsRoot("SELECT VERSION()").contains("MariaDB") ? "DO 0" : "SET GLOBAL super_read_only=0";
         replica.executeAsRoot(binlogSql, enableWritesSql, "DELETE FROM app.writes LIMIT 5");
@@ -115,12 +116,12 @@ class RebuildIT {
         runCommand(cluster, "fence", replica);
         runCommand(cluster, "rebuild", replica, "--yes", "--no-wait");
         runCommand(cluster, "unfence", replica);
-        // Not recover: the rebuild ends the server and starts it again itself.
+        // Do not call recover, because the rebuild stops and restarts the server itself.
         cluster.api().await(TestCluster.GROUP, "has recovered", TIMEOUT, g -> ArbiterApi.isRecovered(g, MEMBERS));
         awaitSameRows(replica, primary);
     }
 
-    /** Again where masters must first hear of the act before. */
+    /** Retries until the masters have observed the effect of the previous command. */
     private static void runCommand(TestCluster cluster, String command, SqlServer member, String... options)
             throws Exception {
         List<String> args =
@@ -131,7 +132,10 @@ class RebuildIT {
                 .until(() -> HactlRunner.capture(cluster, args.toArray(String[]::new)), result -> result.exitCode() == 0);
     }
 
-    /** As somebody does to free disk space: it gives old numbers to new transactions then, which replicas would skip in silence. */
+    /**
+     * Operators do this to free disk space. The server then reuses GTIDs, and replicas would silently skip those
+     * transactions.
+     */
     @ParameterizedTest
     @EnumSource(
             value = TestClusterSpec.Engine.class,
@@ -171,7 +175,7 @@ class RebuildIT {
                                                 || member(g, oldPrimary).state().equals("dead")),
                         oldPrimary);
                 if (fenced.state().equals("dead")) {
-                    // It was killed for its commits that waited, and its service manager starts it again.
+                    // The server was killed because of its waiting commits, and its service manager restarts it.
                     oldPrimary.awaitExit(TIMEOUT);
                     oldPrimary.start();
                     oldPrimary.awaitReady(TIMEOUT);
@@ -196,7 +200,7 @@ class RebuildIT {
                 assertThat(result.exitCode()).as(result.combined()).isZero();
                 cluster.recover(TIMEOUT);
             }
-            // The server itself may acknowledge writes between the reset and the fence: each must be in the saved file.
+            // The server may acknowledge writes between the reset and the fence. Each must be in the exported file.
             String saved = savedErrantTransactions(workDir, oldPrimary);
             assertThat(saved).contains("from the reset of its binary log");
             SortedSet<Long> missing = load.findLostWrites(newPrimary);
@@ -224,7 +228,7 @@ class RebuildIT {
                 .until(() -> first.queryAsRoot(COUNT_QUERY).equals(second.queryAsRoot(COUNT_QUERY)));
     }
 
-    /** Somebody writes to the old primary while its agent is away. */
+    /** Writes to the old primary while its agent is stopped. */
     private static void divergeOldPrimary(TestCluster cluster, SqlServer oldPrimary, TestClusterSpec.Engine engine)
             throws Exception {
         oldPrimary.kill9();
@@ -244,8 +248,8 @@ class RebuildIT {
                 "SET GLOBAL read_only=0",
                 "CREATE TABLE app.errant (id INT PRIMARY KEY, words VARCHAR(40))",
                 "INSERT INTO app.errant VALUES (1, 'an errant row')");
-        // More than the commits that a crashed MariaDB server drops and its replica may have: it gives their numbers
-        // away again.
+        // A crashed MariaDB server drops commits that its replica may have, and reuses their sequence numbers. Write
+        // more than that.
         for (int i = 0; i < 20; i++) {
             oldPrimary.executeAsRoot("UPDATE app.errant SET id=id+1");
         }

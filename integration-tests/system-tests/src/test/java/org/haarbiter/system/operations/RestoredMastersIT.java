@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** A master whose log goes back in time, beside real servers and BIND that know later epochs. */
+/** Restores a master's log to an earlier state, while real servers and BIND know later epochs. */
 @Tag("servers")
 class RestoredMastersIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);

@@ -35,7 +35,10 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A first set-up with scripts/make-certs.sh: real masters, agents and hactl, all of whose connections are proved and encrypted. */
+/**
+ * A first installation with scripts/make-certs.sh: real masters, agents and hactl, with every connection authenticated
+ * and encrypted.
+ */
 @Tag("servers")
 @Tag("gate")
 class SecurityIT {
@@ -82,18 +85,18 @@ class SecurityIT {
             assertThat(rejected.err()).contains("not allowed: wendy is a viewer, and pause needs an operator");
             assertThat(hactl(List.of(), "status").exitCode()).as("nobody").isEqualTo(7);
 
-            // The database can read this key, and so can who has an account with FILE.
+            // The database can read this key, and so can any account with the FILE privilege.
             makeCerts("server", HOST);
             CommandOutput server = hactl(certificateArgs("server-" + HOST), "status");
             assertThat(server.exitCode()).isNotZero();
-            assertThat(server.combined()).as("it isn't even known who it is").doesNotContain("has no role");
+            assertThat(server.combined()).as("the client is not even authenticated").doesNotContain("has no role");
 
             renew("master-m1", "master", "m1", HOST);
             renew("agent-members-redis-2", "agent", "members", "redis-2", HOST);
             awaitLog("m1", "new files are in use");
             awaitLog("redis-2", "new files are in use");
 
-            // What is refused while the group isn't whole is asked for again.
+            // Retry while the group is still recovering.
             awaitOutput(
                     tokenArgs(),
                     out -> out.contains("is writable at epoch"),
@@ -119,7 +122,7 @@ class SecurityIT {
         WorkDirectories.delete(workDir);
     }
 
-    /** An agent's host can be looked at before the agent runs: whether the masters take its certificate is part of that. */
+    /** The preflight check runs before the agent starts, and includes whether the masters accept its certificate. */
     private void verifyPreflightCheck() throws Exception {
         Path settings = workDir.resolve("redis-1").resolve("ha-agent.yaml");
         assertThat(runPreflightCheck(settings)).contains("ok    master " + HOST + ":14201");
@@ -140,7 +143,7 @@ class SecurityIT {
                 .out();
     }
 
-    /** Who has the key of a replica's agent says that its server is at an address of his. */
+    /** An attacker with a replica agent's key reports a false server address. */
     private void verifyForgedAddressIsRejected(RedisServer replica, TreeMap<String, ChildProcess> processes)
             throws Exception {
         Objects.requireNonNull(processes.remove(replica.name())).close();
@@ -163,7 +166,7 @@ class SecurityIT {
                 .doesNotContain("\"address\":\"" + forgedAddress);
     }
 
-    /** By the command of the page, but that the hosts' file is here. */
+    /** Uses the documented command, with a local path for the revocation file. */
     private void verifyRevocation(String operator) throws Exception {
         String command = Files.readAllLines(Path.of("..", "..", "docs", "how-to/security.md")).stream()
                 .filter(line -> line.contains("| ssh "))
@@ -191,7 +194,7 @@ class SecurityIT {
                 "redis-" + number, new HostPort(HOST, 14_300 + number), number, workDir.resolve("servers"));
     }
 
-    /** Returns the line for the masters' file of tokens. */
+    /** Returns the line for the masters' token file. */
     private String makeCertificates() throws Exception {
         makeCerts("ca");
         CommandOutput unknown = runScript("master", "m1", HOST);
@@ -239,7 +242,7 @@ class SecurityIT {
         return CommandOutput.run(new ProcessBuilder(command));
     }
 
-    /** As an operator would: the new files take the place of the old ones. */
+    /** Replaces the certificate files in place, as an operator would. */
     private void renew(String file, String... args) throws Exception {
         for (String suffix : List.of(".crt", ".key")) {
             Path inUse = certificates.resolve(file + suffix);
@@ -418,7 +421,7 @@ class SecurityIT {
         }
     }
 
-    /** Passwords, the token and the keys stand in no log, no record of switches and no answer. */
+    /** No password, token or key appears in any log, audit event or response. */
     private void verifyNoSecretLeaked() throws IOException {
         List<String> secrets = new ArrayList<>(List.of(
                 TestAccount.AGENT.password(),
@@ -427,7 +430,7 @@ class SecurityIT {
         try (Stream<Path> files = Files.list(certificates)) {
             for (Path key :
                     files.filter(file -> file.toString().endsWith(".key")).toList()) {
-                // A key in PEM: its last line but one is no part of any other key.
+                // The second-to-last line of a PEM key identifies it uniquely.
                 List<String> lines = Files.readAllLines(key);
                 secrets.add(lines.get(lines.size() - 2));
             }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The master's package starts three masters while it is installed, as the user who can read the real master's key. */
+/** Installing the master package starts three temporary masters as the user who can read the real master's key. */
 @Tag("servers")
 class CdsArchiveIT {
     private static final Pattern ADMIN_PORT = Pattern.compile("admin: \"127.0.0.1:([0-9]+)\"");
@@ -34,7 +34,7 @@ class CdsArchiveIT {
                 .redirectOutput(log.toFile())
                 .start();
         List<String> responses = new ArrayList<>();
-        // The script has limits of its own.
+        // The script has its own timeouts.
         while (!script.waitFor(200, TimeUnit.MILLISECONDS)) {
             String response = requestWithoutTls(script);
             if (response != null) {
@@ -46,7 +46,7 @@ class CdsArchiveIT {
         assertThat(responses).isNotEmpty().noneMatch(response -> response.startsWith("HTTP/1.1 200"));
     }
 
-    /** How the first master's answer begins; null while it doesn't listen. */
+    /** The start of the first master's response, or null if it is not listening. */
     private static @Nullable String requestWithoutTls(Process script) {
         Path settings = script.descendants()
                 .flatMap(process -> process.info().arguments().stream().flatMap(Arrays::stream))
@@ -67,7 +67,7 @@ class CdsArchiveIT {
                 return new String(socket.getInputStream().readNBytes(12), StandardCharsets.US_ASCII);
             }
         } catch (IOException e) {
-            return null; // it starts, or has ended
+            return null; // the master is starting or has exited
         }
     }
 }

@@ -19,16 +19,16 @@ import org.haarbiter.testkit.cluster.Checkout;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Does for one agent what systemd would do by {@code conf/systemd/ha-agent@.service}, since tests run where systemd isn't the first
- * process: the commands, the watchdog and the restart are read from that file. What it leaves out are users, capabilities and
- * everything else that keeps a process in. Its own thread watches; the methods are for one other thread.
+ * Runs one agent as systemd would with {@code conf/systemd/ha-agent@.service}, for machines where systemd is not
+ * process 1. It reads the commands, the watchdog and the restart policy from that file, and ignores users, capabilities
+ * and sandboxing. It supervises on its own thread; call its methods from one other thread.
  */
 final class FakeSystemd implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int SIGNAL_EXIT_BASE = 128;
     private static final int SIGKILL = 9;
 
-    /** What it saw or did, and when by {@link System#nanoTime}. */
+    /** An observed or performed action, with its {@link System#nanoTime} timestamp. */
     record Event(String kind, long nanos) {}
 
     private final Map<String, String> unit = new TreeMap<>();
@@ -40,7 +40,7 @@ final class FakeSystemd implements AutoCloseable {
     private final List<Event> events = new CopyOnWriteArrayList<>();
     private volatile boolean closed;
 
-    // Under the lock.
+    // Guarded by the lock.
     private @Nullable Process mainProcess;
     private boolean ready;
     private boolean stopping;
@@ -49,10 +49,10 @@ final class FakeSystemd implements AutoCloseable {
     private int pingCount;
 
     /**
-     * Starts nothing yet.
+     * Does not start the agent.
      *
-     * @param settings of the agent
-     * @param directory for its socket and logs
+     * @param settings the agent's settings file
+     * @param directory holds the notify socket and the logs
      */
     FakeSystemd(String name, Path settings, Path directory) throws IOException {
         this.unitName = "ha-agent@" + name + ".service";
@@ -65,7 +65,7 @@ final class FakeSystemd implements AutoCloseable {
                 unit.put(line.substring(0, separator), line.substring(separator + 1));
             }
         }
-        // A machine that is busy with tests keeps an agent from its feeding for longer than the second of the unit.
+        // On a busy test machine an agent can miss the unit's one-second watchdog.
         unit.put("WatchdogSec", "3s");
         writeSystemctl();
         this.listener = new NotifyListener(directory.resolve("notify").toString());
@@ -74,7 +74,7 @@ final class FakeSystemd implements AutoCloseable {
         watcher.start();
     }
 
-    /** What the agent asks systemd for, answered as systemctl does. */
+    /** Writes a fake systemctl that responds to the agent's queries. */
     private void writeSystemctl() throws IOException {
         Path program = Files.createDirectories(directory.resolve("bin")).resolve("systemctl");
         Files.writeString(program, """
@@ -112,12 +112,11 @@ final class FakeSystemd implements AutoCloseable {
                 : Long.parseLong(value.substring(0, value.length() - 1)) * 1_000;
     }
 
-    /** The watchdog's time. */
     Duration watchdogTimeout() {
         return Duration.ofMillis(millis("WatchdogSec"));
     }
 
-    /** {@code systemctl start}: returns once the agent has said that it is ready. */
+    /** Like {@code systemctl start}: returns once the agent has reported that it is ready. */
     void start() throws IOException {
         launch();
         Polling.await(unitName + " is ready (see " + directory + ")", TIMEOUT)
@@ -174,7 +173,7 @@ final class FakeSystemd implements AutoCloseable {
     private synchronized void onNotification(List<String> lines, long now) {
         if (lines.contains("READY=1")) {
             ready = true;
-            // systemd's watchdog begins to count with this.
+            // systemd starts the watchdog timer now.
             lastPingNanos = now;
             recordEvent("ready");
         }
@@ -248,7 +247,7 @@ final class FakeSystemd implements AutoCloseable {
         events.add(new Event(kind, System.nanoTime()));
     }
 
-    /** {@code systemctl stop}: returns once the agent has ended and the hook has run. */
+    /** Like {@code systemctl stop}: returns once the agent has exited and the stop hook has run. */
     void stop() {
         Process process;
         synchronized (this) {
@@ -261,7 +260,7 @@ final class FakeSystemd implements AutoCloseable {
         }
     }
 
-    /** SIGSTOP: returns the moment before it was sent. */
+    /** Sends SIGSTOP, and returns the time just before it was sent. */
     long freeze() throws IOException, InterruptedException {
         Process process;
         synchronized (this) {
@@ -276,7 +275,6 @@ final class FakeSystemd implements AutoCloseable {
         return now;
     }
 
-    /** How often the watchdog was fed since the last start. */
     /** Runs the unit's ExecReload. */
     synchronized void reload() throws IOException, InterruptedException {
         String pid = Long.toString(Objects.requireNonNull(mainProcess).pid());
@@ -290,12 +288,12 @@ final class FakeSystemd implements AutoCloseable {
         return pingCount;
     }
 
-    /** The longest time between two feeds, in ms. */
+    /** The longest interval between two watchdog pings, in milliseconds. */
     synchronized long maxPingGapMillis() {
         return maxPingGapNanos / 1_000_000;
     }
 
-    /** Waits for the next event of this kind, from those that were not awaited before. */
+    /** Waits for the next event of this kind that no earlier call has returned. */
     Event await(String kind) {
         return Polling.await(unitName + " reports '" + kind + "' (see " + directory + ")", TIMEOUT)
                 .pollInterval(Duration.ofMillis(2))

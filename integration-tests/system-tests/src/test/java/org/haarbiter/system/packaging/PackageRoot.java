@@ -11,11 +11,14 @@ import java.util.stream.Stream;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
-/** A root directory into which the Debian packages of this build are installed by dpkg; the machine's own is left alone. One thread. */
+/**
+ * A separate root directory into which dpkg installs this build's Debian packages. The host system is not modified. Not
+ * thread-safe.
+ */
 final class PackageRoot {
     private final Path root;
 
-    /** Makes an empty one. */
+    /** Creates an empty root. */
     PackageRoot(Path root) throws IOException {
         this.root = root;
         Path dpkg = root.resolve("var").resolve("lib").resolve("dpkg");
@@ -26,7 +29,7 @@ final class PackageRoot {
         Files.createDirectories(root.resolve("etc"));
     }
 
-    /** A file of one module's directory {@code target}: the package, or the archive. */
+    /** Finds a package or an archive in a module's {@code target} directory. */
     static Path artifact(String module, String prefix, String suffix) throws IOException {
         Path target = Checkout.root().resolve(module).resolve("target");
         try (Stream<Path> files = Files.list(target)) {
@@ -38,7 +41,7 @@ final class PackageRoot {
         }
     }
 
-    /** The packages, master's first. */
+    /** The Debian packages, starting with the master's. */
     static List<Path> debs() throws IOException {
         return List.of(
                 artifact("ha-master", "ha-arbiter-master_", ".deb"),
@@ -61,7 +64,7 @@ final class PackageRoot {
         dpkg("--install", debs.stream().map(Path::toString).toList());
     }
 
-    /** Removes packages with their settings and state. */
+    /** Removes packages together with their settings and state. */
     void purge(List<String> names) throws IOException, InterruptedException {
         dpkg("--purge", names);
     }
@@ -72,25 +75,25 @@ final class PackageRoot {
                 "--root=" + root,
                 "--log=" + root.resolve("dpkg.log"),
                 "--force-script-chrootless",
-                // Java and systemd are the machine's.
+                // Java and systemd come from the host.
                 "--force-depends",
                 action));
         command.addAll(arguments);
         runChecked(command.toArray(String[]::new));
     }
 
-    /** A path in it; without the first slash. */
+    /** Resolves a path, given without a leading slash, in this root. */
     Path resolve(String path) {
         return root.resolve(path);
     }
 
-    /** The same package with a higher version, all of whose libraries have other names. */
+    /** Repackages the package with a higher version and with all its libraries renamed. */
     static Path nextVersion(Path deb, Path directory) throws IOException, InterruptedException {
         Path tree = directory.resolve(deb.getFileName() + ".tree");
         runChecked("dpkg-deb", "-R", deb.toString(), tree.toString());
         Path control = tree.resolve("DEBIAN").resolve("control");
         Files.writeString(control, Files.readString(control).replaceFirst("(?m)^Version: .*$", "$0+next"));
-        // It names the libraries, and dpkg doesn't ask for it.
+        // The file lists the old library names, and dpkg does not require it.
         Files.delete(tree.resolve("DEBIAN").resolve("md5sums"));
         try (Stream<Path> files = Files.walk(tree)) {
             for (Path library : files.filter(

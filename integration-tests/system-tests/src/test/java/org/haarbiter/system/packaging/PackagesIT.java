@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What operators install: the Debian packages and the archives that {@code mvn -Ppackages package} makes. */
+/** Tests the Debian packages and the archives that {@code mvn -Ppackages package} builds. */
 @Tag("servers")
 class PackagesIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -120,7 +120,7 @@ class PackagesIT {
                             .withWarmServers(cluster.servers().addresses())
                             .withHost(cluster.topology().clientHost()));
             try (load) {
-                // An agent that opened its server less than a lease ago would fence it before it stops.
+                // An agent that enabled writes less than a lease ago would fence its server before stopping.
                 load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
                 root.install(debs);
                 assertThat(root.resolve("etc/passwd")).content().contains("ha-arbiter:");
@@ -143,7 +143,7 @@ class PackagesIT {
                 assertThat(commandLine(cluster.agent(primary.name()).pid()))
                         .contains("-XX:SharedArchiveFile=" + root.resolve("usr/lib/ha-arbiter/agent/ha-agent.jsa"));
 
-                // Every library of the running masters and agents is replaced by one of another name, below their feet.
+                // The upgrade replaces every library of the running masters and agents with a differently named file.
                 Path conffile = root.resolve("etc/default/ha-arbiter-agent");
                 Files.writeString(conffile, "HA_ARBITER_NICENESS=-5\n");
                 root.install(upgrades);
@@ -165,7 +165,7 @@ class PackagesIT {
         assertThat(root.resolve("etc/ha-arbiter/samples")).doesNotExist();
         assertThat(root.resolve("etc/systemd/system/multi-user.target.wants/ha-master.service"))
                 .doesNotExist();
-        assertThat(settings).as("the operator's own").exists();
+        assertThat(settings).as("the operator's file").exists();
         assertThat(root.resolve("var/lib/ha-arbiter/agent")).exists();
         WorkDirectories.delete(workDir);
     }
@@ -200,10 +200,10 @@ class PackagesIT {
             ChildProcess oldProcess = cluster.agent(server.name());
             cluster.agents().upgrade(server.name(), binDir.resolve("ha-agent"));
             assertThat(oldProcess.exitCode())
-                    .as("the end of the agent of " + server.name())
+                    .as("exit code of the agent of " + server.name())
                     .isEqualTo(143);
             cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
-            // The next agent leaves a permission of at least half a lease only if a leader has answered it since.
+            // An agent hands over at least half a lease only if a leader has responded to it since the last restart.
             load.awaitAcknowledged(load.history().ids().size() + WRITES, TIMEOUT);
         }
         WriteHistory history = load.history().between(start, System.nanoTime());
@@ -217,7 +217,7 @@ class PackagesIT {
                 .hasSize(switches);
     }
 
-    /** A client asks again where the name server was late, which on two busy processors it is. */
+    /** Excludes DNS timeouts, which occur on two busy cores and which clients retry. */
     private static Map<String, Long> failedWrites(WriteWorkload load) {
         Map<String, Long> failures = new TreeMap<>(load.failures());
         failures.keySet().removeIf(failure -> failure.startsWith("lookup: "));

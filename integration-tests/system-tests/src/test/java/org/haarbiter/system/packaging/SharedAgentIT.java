@@ -18,7 +18,7 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** One process, under the unit of conf/systemd, is the agent of several real servers. */
+/** One agent process, under the unit in conf/systemd, manages several real servers. */
 @Tag("servers")
 class SharedAgentIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -58,7 +58,7 @@ class SharedAgentIT {
             Files.delete(directory.resolve("broken.yaml"));
             Files.delete(directory.resolve("twin.yaml"));
             addSharedGroup(cluster, "c", 3, directory);
-            // Its port for peers is another's, so the new settings can't be started.
+            // Its peer port is already in use, so the new settings cannot be applied.
             String original = Files.readString(directory.resolve("a-2.yaml"));
             Files.writeString(
                     directory.resolve("a-2.yaml"),
@@ -95,7 +95,7 @@ class SharedAgentIT {
                             g -> g.members().get(2).state().equals("unreachable"));
 
             systemd.freeze();
-            // Two of its servers are gone, and of those it can't be sure.
+            // Two of its servers are down, so the hook cannot confirm that they are fenced.
             systemd.await("hook watchdog 1");
             assertThat(Files.readString(log)
                             .lines()

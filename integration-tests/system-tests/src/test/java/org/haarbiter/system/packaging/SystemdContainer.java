@@ -15,8 +15,8 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.cluster.CommandOutput;
 
 /**
- * This machine's own Debian, booted a second time by a real systemd, with a network of its own. What happens there is written to
- * memory and gone afterwards. Needs root and systemd-nspawn. Two threads may use it at a time.
+ * Boots this machine's Debian a second time under a real systemd, with a private network. All changes go to memory and
+ * are discarded. Needs root and systemd-nspawn. Two threads may use it concurrently.
  */
 final class SystemdContainer implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -30,9 +30,10 @@ final class SystemdContainer implements AutoCloseable {
     private final long initPid;
 
     /**
-     * Mounts a copy of the root file system below {@code workDir}, leaves out what is enabled there, and boots it.
+     * Mounts an overlay of the root file system below {@code workDir}, without the host's enabled services, and boots
+     * it.
      *
-     * @param options further options of systemd-nspawn
+     * @param options additional options for systemd-nspawn
      */
     SystemdContainer(Path workDir, String... options) throws IOException, InterruptedException {
         this.tmpfs = Files.createDirectories(workDir.resolve("memory"));
@@ -43,7 +44,7 @@ final class SystemdContainer implements AutoCloseable {
         String layers = "lowerdir=/,upperdir=" + upper + ",workdir=" + scratch;
         PackageRoot.runChecked("mount", "-t", "overlay", "overlay", "-o", layers, root.toString());
         clear(root.resolve("etc/systemd/system/multi-user.target.wants"));
-        // It keeps packages from starting services where nobody runs them.
+        // This file would keep packages from starting their services.
         Files.deleteIfExists(root.resolve("usr/sbin/policy-rc.d"));
         List<String> command = new ArrayList<>(List.of(
                 "systemd-nspawn",
@@ -83,12 +84,12 @@ final class SystemdContainer implements AutoCloseable {
         }
     }
 
-    /** Its process 1, as this machine counts. */
+    /** The host PID of the container's process 1. */
     private long awaitInit(Path workDir) throws IOException {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (System.nanoTime() - deadline < 0 && container.isAlive()) {
             for (ProcessHandle child : container.children().toList()) {
-                // One that has ended meanwhile has none.
+                // A process that has exited has no command.
                 if (child.info().command().orElse("").endsWith("/systemd")) {
                     return child.pid();
                 }
@@ -107,19 +108,19 @@ final class SystemdContainer implements AutoCloseable {
                         state -> state.out().matches("(running|degraded)\\s*"));
     }
 
-    /** Runs a script there, to its end. */
+    /** Runs a script in the container and waits for it. */
     CommandOutput run(String script) throws IOException, InterruptedException {
         return CommandOutput.run(command(script));
     }
 
-    /** The same; it must succeed. */
+    /** Runs a script in the container and fails unless it succeeds. */
     String runChecked(String script) throws IOException, InterruptedException {
         CommandOutput result = run(script);
         assertThat(result.exitCode()).as(script + "\n" + result.combined()).isZero();
         return result.out();
     }
 
-    /** What runs a script there. */
+    /** The command that runs a script in the container. */
     ProcessBuilder command(String script) {
         ProcessBuilder builder = new ProcessBuilder(
                 "nsenter",
@@ -141,12 +142,12 @@ final class SystemdContainer implements AutoCloseable {
         return builder;
     }
 
-    /** A file there. */
+    /** The host path of a file in the container. */
     Path resolve(String path) {
         return root.resolve(path);
     }
 
-    /** Ends everything that runs there at once, and forgets what it wrote. */
+    /** Kills everything in the container and discards its changes. */
     @Override
     public void close() {
         container.descendants().forEach(ProcessHandle::destroyForcibly);

@@ -33,7 +33,7 @@ class SystemdIT {
     private static final int MEMBERS = 3;
     private static final int WRITES = 200;
 
-    /** A write, by the client's clock. */
+    /** A write, timestamped by the client. */
     private record Write(long millis, boolean acknowledged) {}
 
     /** The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in docs/how-to/install.md. */
@@ -56,7 +56,7 @@ class SystemdIT {
                 client = host.command(script("write.sh"))
                         .redirectOutput(writes.toFile())
                         .start();
-                // An agent that opened its server less than a lease ago would fence it before it stops.
+                // An agent that enabled writes less than a lease ago would fence its server before stopping.
                 awaitWriteAfter(writes, now() + LEASE_MILLIS + 1_000);
 
                 long restartedAt = now();
@@ -110,7 +110,7 @@ class SystemdIT {
     }
 
     private static List<Write> writesAfter(Path writes, long millis) throws IOException {
-        // The last line may be half written.
+        // The last line may be incomplete.
         return Files.readString(writes)
                 .lines()
                 .filter(line -> line.matches("\\d+ (yes|no)"))
@@ -127,7 +127,7 @@ class SystemdIT {
         return await(writes, millis, false);
     }
 
-    /** When the first write after that moment was acknowledged, or wasn't. */
+    /** The time of the first write after the given time that has this outcome. */
     private static long await(Path writes, long millis, boolean acknowledged) throws IOException {
         Predicate<Write> wanted = write -> write.acknowledged() == acknowledged;
         List<Write> found = Polling.await("a write is " + (acknowledged ? "acknowledged" : "rejected"), Duration.ofNanos(TIMEOUT_NANOS))
@@ -162,7 +162,7 @@ class SystemdIT {
                             .withHost(cluster.topology().clientHost()));
             try (load;
                     FakeSystemd systemd = new FakeSystemd(primary.name(), settings, workDir.resolve("systemd"))) {
-                // An agent that opened its server less than a lease ago would fence it before it stops.
+                // An agent that enabled writes less than a lease ago would fence its server before stopping.
                 load.awaitAcknowledged(WRITES * (TestClusterSpec.LONG_LEASE_MILLIS / 1_000 + 2), TIMEOUT);
                 assertThat(agentLossProtection(cluster)).contains("not fenced in time", "no service manager fences it");
                 verifyUpgradeFailsNoWrite(cluster, load, systemd, primary);
@@ -172,10 +172,7 @@ class SystemdIT {
         WorkDirectories.delete(workDir);
     }
 
-    /**
-     * Without the questions to the name server that timed out: a client asks again, and while Java starts twice on two
-     * processors a name server is late as well.
-     */
+    /** Excludes DNS timeouts, which occur while two JVMs start on two cores and which clients retry. */
     private static Map<String, Long> failedWrites(WriteWorkload load) {
         return load.failures().entrySet().stream()
                 .filter(failure -> !failure.getKey().startsWith("lookup: "))
@@ -189,7 +186,7 @@ class SystemdIT {
                 .agentLossProtection();
     }
 
-    /** From an agent that nobody supervises to one that systemd does, and then to another such. */
+    /** Restarts an unsupervised agent under systemd, and then restarts it again. */
     private static void verifyUpgradeFailsNoWrite(
             TestCluster cluster, WriteWorkload load, FakeSystemd systemd, SqlServer primary) throws Exception {
         Map<String, Long> failures = failedWrites(load);
@@ -254,7 +251,7 @@ class SystemdIT {
                 .max()
                 .orElse(frozenAt);
         assertThat(acksAfterFreeze)
-                .as("acknowledged between the hook and the next agent")
+                .as("writes acknowledged between the stop hook and the next agent")
                 .noneMatch(a -> a.sentNanos() > hookDoneAt && a.ackedNanos() < restartedAt);
         GroupView after = cluster.api()
                 .await(

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What systemd itself thinks of the units, where its programs are installed. */
+/** Runs systemd-analyze on the units, if it is installed. */
 class SystemdUnitsTest {
     private static final Pattern EXPOSURE = Pattern.compile("Overall exposure level for \\S+: ([0-9.]+)");
 
@@ -46,7 +46,7 @@ class SystemdUnitsTest {
         assertThat(Double.parseDouble(exposure.group(1))).as(result.out()).isLessThanOrEqualTo(maxExposure);
     }
 
-    /** It exits with 0 whatever it finds. */
+    /** It exits with 0 even if it finds problems. */
     @ParameterizedTest
     @CsvSource({
         "ha-master.service, ha-master.service",
@@ -64,7 +64,7 @@ class SystemdUnitsTest {
                         .replaceAll("(?m)^Documentation=.*$", ""));
         CommandOutput result =
                 CommandOutput.run(new ProcessBuilder("systemd-analyze", "verify", "--man=no", copy.toString()));
-        // Of other units on this machine it speaks as well.
+        // It also reports on other units of this machine.
         assertThat(result.combined()
                         .lines()
                         .filter(line ->

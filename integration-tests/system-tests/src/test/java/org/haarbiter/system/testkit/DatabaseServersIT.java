@@ -77,7 +77,7 @@ class DatabaseServersIT {
             SortedSet<Long> lost = load.findLostWrites(primary);
             assertThat(lost).containsExactly(deletedId);
 
-            // A server that was killed comes back fenced.
+            // A killed server restarts fenced.
             primary.kill9();
             primary.awaitExit(TIMEOUT);
             primary.start();
@@ -142,7 +142,7 @@ class DatabaseServersIT {
             awaitSetSize(replica, 200);
             assertThatThrownBy(() -> add(replica, "201")).hasMessageContaining("READONLY");
 
-            // What is in memory only is gone after a kill; the replica keeps it, for the source comes back fenced.
+            // A kill loses the source's unpersisted data. The replica keeps it, because the source restarts fenced.
             primary.kill9();
             primary.awaitExit(TIMEOUT);
             primary.start();
@@ -201,7 +201,7 @@ class DatabaseServersIT {
 
     private static void awaitSameRows(SqlServer first, SqlServer second) throws Exception {
         String query = "SELECT CONCAT(COUNT(*), ' ', COALESCE(SUM(id), 0)) FROM app.writes";
-        // Both anew each time: the last writes of a client that was cut off may still be on their way.
+        // Query both each time, because a disconnected client's last writes may still be in flight.
         Polling.await(second + " has the rows of " + first, TIMEOUT)
                 .until(() -> second.queryAsRoot(query).equals(first.queryAsRoot(query)));
     }

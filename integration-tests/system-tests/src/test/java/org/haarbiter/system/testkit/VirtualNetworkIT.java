@@ -106,8 +106,8 @@ class VirtualNetworkIT {
         try (VirtualNetwork network = VirtualNetwork.open(List.of("a", "b"))) {
             VirtualNetwork.Node a = network.host("a");
             try (DatagramSocket receiver = a.call(() -> new DatagramSocket(PORT, InetAddress.getByName(a.address())))) {
-                // Before the loss, since a lost question for the host's link address would cost everything that waits
-                // for it.
+                // Send before enabling packet loss, because a lost ARP request would drop every packet queued behind
+                // it.
                 assertThat(countDelivered(network.host("b"), a, receiver)).isEqualTo(PACKETS);
                 network.dropPackets(a, 50);
                 assertThat(countDelivered(network.host("b"), a, receiver)).isBetween(PACKETS / 4, 3 * PACKETS / 4);
@@ -131,7 +131,7 @@ class VirtualNetworkIT {
                 network.delay(a, Duration.ofMillis(60), Duration.ofMillis(20));
                 long start = System.nanoTime();
                 assertThat(read(b, a)).isEqualTo(payload);
-                // The connect goes there and back, then the data comes: four ways at the least of 40 ms each.
+                // The TCP handshake and the data take at least four one-way trips of 40 ms each.
                 assertThat(Duration.ofNanos(System.nanoTime() - start)).isGreaterThan(Duration.ofMillis(120));
                 assertThatThrownBy(() -> network.cut(a))
                         .isInstanceOf(IllegalStateException.class)

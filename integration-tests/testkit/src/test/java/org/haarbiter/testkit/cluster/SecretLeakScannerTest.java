@@ -10,7 +10,7 @@ import org.haarbiter.testkit.TestAccount;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The search that every arena ends with finds what it is there for. */
+/** The scanner that runs after every test cluster detects leaked secrets. */
 class SecretLeakScannerTest {
     @TempDir
     Path workDir;

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Somebody on the network answers in the place of a source, and wants the password of the replicas. */
+/** An attacker impersonates the source in order to obtain the replication password. */
 class MysqlConnectivityCheckTest {
     private static final String PASSWORD = "hunter2";
     private static final String CHALLENGE = "abcdefghijklmnopqrst";
@@ -144,7 +144,10 @@ class MysqlConnectivityCheckTest {
         }
     }
 
-    /** Without any proof a replica of MySQL tells its password to a key that it is sent, and one of MariaDB answers challenges only. */
+    /**
+     * Without certificate verification, a MySQL replica encrypts its password with any key it is sent. A MariaDB
+     * replica only answers challenges.
+     */
     @Test
     void disclosesNoMoreThanReplicaWithoutVerification() throws Exception {
         try (RogueServer source = new RogueServer(null, "caching_sha2_password")) {
@@ -195,7 +198,7 @@ class MysqlConnectivityCheckTest {
         }
     }
 
-    /** Asks whoever comes for the whole password, and refuses him. */
+    /** Requests full authentication from every client and then denies access. */
     private static final class RogueServer implements AutoCloseable {
         private static final int TLS = 0x800;
         private static final int PROTOCOL_41_LOGIN = 0x8200;
@@ -230,7 +233,7 @@ class MysqlConnectivityCheckTest {
                 try (Socket client = listener.accept()) {
                     serve(client);
                 } catch (EOFException e) {
-                    // He has hung up, and the next one comes.
+                    // The client disconnected; accept the next one.
                 } catch (IOException e) {
                     if (!listener.isClosed()) {
                         throw new IllegalStateException("pretending", e);

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
-/** The expected values were made with the formulas in the servers' protocol documents, by another program. */
+/** The expected values were computed independently from the formulas in the protocol documentation. */
 class AuthPluginsTest {
     private static final byte[] NONCE = "01234567890123456789".getBytes(java.nio.charset.StandardCharsets.US_ASCII);
 

@@ -17,7 +17,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.junit.jupiter.api.Test;
 
-/** Agents log in at the servers of other hosts, to see whether a replica could: one that was broken into may answer anything. */
+/** Connectivity checks log in to servers on other hosts, and a compromised server can respond with anything. */
 class MysqlConnectionFuzzTest {
     static final String GREETING = "\n8.4.0\0____abcdefgh\0__!__" + "__\25__________" + "abcdefghijkl\0";
     private static final String OK = "\0\0\0\2\0\0\0";
@@ -108,7 +108,7 @@ class MysqlConnectionFuzzTest {
         }
     }
 
-    /** A server that says this and hangs up. */
+    /** Replays the given bytes and then closes the connection. */
     private static final class ReplayTransport implements MysqlTransport {
         private final byte[] bytes;
         private int position;
@@ -130,7 +130,7 @@ class MysqlConnectionFuzzTest {
 
         @Override
         public void write(byte[] buffer, int length, long deadlineNanos) {
-            // Nobody listens.
+            // Output is discarded.
         }
 
         @Override
@@ -140,7 +140,7 @@ class MysqlConnectionFuzzTest {
 
         @Override
         public void close() {
-            // Nothing is open.
+            // There is nothing to close.
         }
     }
 }

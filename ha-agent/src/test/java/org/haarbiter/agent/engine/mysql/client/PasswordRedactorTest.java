@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A server that is as indiscreet as it can be: whatever it does, no password of a statement comes through. */
+/** No password in a statement may leak, however the server echoes the statement in its errors. */
 class PasswordRedactorTest {
     private static final String PASSWORD = "it's \\ Rotated-2026-" + "x".repeat(60);
     private static final String STATEMENT = "CHANGE REPLICATION SOURCE TO SOURCE_HOST='10.0.0.1', SOURCE_USER='repl',"

@@ -145,7 +145,7 @@ class BackupConnectionTest {
             assertThatThrownBy(() -> connectRecipient(listener, "secret").close())
                     .hasMessage(FormatVersion.peerMismatch("the donor's agent", version));
             assertThat(received.get(10, TimeUnit.SECONDS))
-                    .as("no proof follows the greeting")
+                    .as("no HMAC follows the greeting")
                     .hasSameSizeAs(greeting);
         }
     }
@@ -158,7 +158,7 @@ class BackupConnectionTest {
                 client.connect(new InetSocketAddress(address.host(), address.port()));
                 return client;
             } catch (ConnectException e) {
-                // The port opens a moment after the engine.
+                // The port opens shortly after the engine starts.
                 client.close();
                 if (System.nanoTime() > deadline) {
                     throw e;
@@ -167,7 +167,7 @@ class BackupConnectionTest {
         }
     }
 
-    /** It is given the reason why there is no copy: beside this agent no server runs. */
+    /** No server runs beside this agent, so reaching the donor shows as an error message about that. */
     @Test
     void idleConnectionFloodDoesNotBlockBackup(@TempDir Path directory) throws Exception {
         HostPort address = FreeEndpoint.at(SERVER.host());
@@ -228,7 +228,7 @@ class BackupConnectionTest {
             try (BackupConnection connection = BackupConnection.connectToDonor(
                     SERVER, listener.getLocalPort(), "secret", TlsContext.load(stolenFiles), true)) {
                 byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
-                // For longer than until the first look.
+                // Flood until after the first probe.
                 for (long deadline = System.nanoTime() + 1_200_000_000; System.nanoTime() < deadline; ) {
                     assertThat(connection.receive(payload).kind()).isEqualTo(BackupConnection.DATA);
                 }
@@ -250,7 +250,7 @@ class BackupConnectionTest {
             try (ServerSocket listener = listen()) {
                 Future<?> donorResult = runAsDonor(
                         () -> BackupConnection.acceptRecipient(listener.accept(), SERVER, "secret", groupTls));
-                // An agent as it is would end this itself.
+                // A real agent would abort the handshake itself.
                 try (Socket attacker = outsiderTls
                         .clientContext()
                         .getSocketFactory()
@@ -309,7 +309,7 @@ class BackupConnectionTest {
                     .isInstanceOf(IOException.class);
             assertThatThrownBy(() -> donorResult.get(10, TimeUnit.SECONDS)).isInstanceOf(ExecutionException.class);
         }
-        // The recipient's certificate is valid, and of another host.
+        // The recipient's certificate is valid but belongs to another host.
         try (ServerSocket listener = listen()) {
             Future<?> donorResult = runAsDonor(
                     () -> BackupConnection.acceptRecipient(listener.accept(), SERVER, "secret", recipientTls));

@@ -40,7 +40,7 @@ class BackupPathValidatorTest {
         putHeader(stream, 'D', "shop/u.frm");
         for (int chunkSize : new int[] {1, 13, stream.position()}) {
             assertThatCode(() -> validate(stream, chunkSize))
-                    .as("pieces of %d", chunkSize)
+                    .as("chunks of %d", chunkSize)
                     .doesNotThrowAnyException();
         }
     }
@@ -66,7 +66,7 @@ class BackupPathValidatorTest {
                 .isInstanceOf(IOException.class)
                 .hasMessageStartingWith("the donor sent a file that does not belong in a backup: '");
         assertThatThrownBy(() -> validate(putName(putHeader(newStream(), 'R', "ibdata1"), name), 5))
-                .as("a file is given that name afterwards")
+                .as("a file is renamed to that path later")
                 .isInstanceOf(IOException.class);
     }
 

@@ -49,7 +49,10 @@ class ErrantTransactionSelectionTest {
         assertThat(errant.key()).isEqualTo("after 0-1-150 to 0-2-160");
     }
 
-    /** Left in gtid_slave_pos by a replication of long ago: there is nothing to save, and a rebuild must not wait for it. */
+    /**
+     * The domain is left in gtid_slave_pos from an old replication setup. There is nothing to export, so a rebuild must
+     * not wait for it.
+     */
     @Test
     void domainWithoutTransactionsIsNotErrant() {
         assertThat(mariadb("0-1-150", "0-1-150", "0-1-150,7-70-500").isEmpty()).isTrue();

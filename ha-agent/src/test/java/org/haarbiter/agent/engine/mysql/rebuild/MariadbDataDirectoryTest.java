@@ -31,7 +31,7 @@ class MariadbDataDirectoryTest {
         dataDirectory.createIncoming();
         assertThat(Files.getAttribute(dataDirectory.incoming(), "unix:uid")).isEqualTo(NOBODY);
 
-        // The copy was received, and before it is moved its directory is changed for a link.
+        // After the backup is received, but before it is moved, its directory is replaced by a symbolic link.
         Files.delete(dataDirectory.incoming());
         Files.createSymbolicLink(dataDirectory.incoming(), secret.getParent());
         assertThatThrownBy(dataDirectory::replace)

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** The texts are the servers' own (MySQL 9.7, MariaDB 10.11). */
+/** The error texts come from real servers (MySQL 9.7, MariaDB 10.11). */
 class ApplierErrorTrackerTest {
 
     @Test

@@ -98,7 +98,7 @@ class LagEstimatorTest {
         assertThat(lag(600)).isZero();
     }
 
-    /** A person has accepted a loss: what the old source had sent will never be applied. */
+    /** An operator has accepted data loss, so the transactions received from the old source will never be applied. */
     @Test
     void droppedTransactionsDoNotCountAsLag() {
         probeAt(0, SOURCE_A, "0-1-10", "0-1-10", 1);
