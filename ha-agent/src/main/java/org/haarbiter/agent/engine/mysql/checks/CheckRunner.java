@@ -45,7 +45,7 @@ public final class CheckRunner implements AutoCloseable {
         @Nullable
         ReconnectingMysqlConnection pendingConnection;
 
-        public @Nullable Problem failure;
+        @Nullable Problem failure;
 
         boolean blocksPromotion;
         boolean timedOut;

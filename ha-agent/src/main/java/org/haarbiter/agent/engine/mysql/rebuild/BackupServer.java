@@ -73,7 +73,7 @@ public final class BackupServer implements AutoCloseable {
     /** A backup in progress. */
     private static final class Transfer {
         final BackupConnection connection;
-        public volatile @Nullable Process process;
+        volatile @Nullable Process process;
 
         /** The start time of the current write; 0 if there is none. */
         volatile long sendStartNanos;
