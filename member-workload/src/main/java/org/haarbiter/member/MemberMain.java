@@ -283,8 +283,9 @@ public final class MemberMain implements Runnable {
     }
 
     @Command(
-            description = "Applies the stream to each cache and search cluster until it is stopped."
-                    + " Requires no shards, so it can also apply documents from other producers (docs/explanation/member-service.md).")
+            description =
+                    "Applies the stream to each cache and search cluster until it is stopped."
+                            + " Requires no shards, so it can also apply documents from other producers (docs/explanation/member-service.md).")
     int consume(
             @Option(
                             names = "--only",

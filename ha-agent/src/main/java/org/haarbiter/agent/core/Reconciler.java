@@ -430,7 +430,8 @@ final class Reconciler {
             case PROMOTE -> {
                 if (!exited) {
                     promotedNanos = nowNanos;
-                    onWritesEnabled(step.epoch(), ((Step.Promote) step).request().requiredAcks(), nowNanos);
+                    onWritesEnabled(
+                            step.epoch(), ((Step.Promote) step).request().requiredAcks(), nowNanos);
                 }
             }
             case SET_REQUIRED_ACKS -> acks.recordRequiredAcks(((Step.SetRequiredAcks) step).requiredAcks(), nowNanos);

@@ -153,7 +153,9 @@ public final class AgentMain {
             AgentSettings settings = AgentSettings.read(file);
             Logging.apply(settings.log());
             LoggerFactory.getLogger(StopHook.class)
-                    .info("the agent exited abnormally ({}); checking the server", StopHook.describeExit(System.getenv()));
+                    .info(
+                            "the agent exited abnormally ({}); checking the server",
+                            StopHook.describeExit(System.getenv()));
             if (StopHook.isManagedByAnotherAgent(settings)) {
                 LoggerFactory.getLogger(StopHook.class).info("leaving the server unchanged: another agent manages it");
                 return 0;

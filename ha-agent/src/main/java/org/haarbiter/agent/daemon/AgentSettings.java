@@ -89,6 +89,15 @@ public record AgentSettings(
                 ? configured.withFenceBudgetMillis(server.minFenceBudgetMillis())
                 : configured;
         return new AgentSettings(
-                identity, masters, stateDirectory, metrics, health, timing, clientEvictionMillis, server, tlsSettings, log);
+                identity,
+                masters,
+                stateDirectory,
+                metrics,
+                health,
+                timing,
+                clientEvictionMillis,
+                server,
+                tlsSettings,
+                log);
     }
 }

@@ -42,20 +42,24 @@ class AgentMainTest {
 
     @Test
     void invalidSettingsReachJournalAsError(@TempDir Path directory) throws Exception {
-        Process agent = start("--config", writeSettings(directory, "{level: loud}").toString());
+        Process agent =
+                start("--config", writeSettings(directory, "{level: loud}").toString());
         assertThat(readUntil(output(agent), "log.level: loud")).startsWith("<3>ERROR org.haarbiter: ");
         assertThat(agent.waitFor()).isEqualTo(2);
     }
 
     @Test
     void reloadChangesLogLevelAndFormat(@TempDir Path directory) throws Exception {
-        Process agent = start("--config", writeSettings(directory, "{level: warning}").toString());
+        Process agent =
+                start("--config", writeSettings(directory, "{level: warning}").toString());
         BufferedReader output = output(agent);
         // The agent warns that it cannot reach the master or the server.
         assertThat(readUntil(output, " org.haarbiter.")).startsWith("<4>WARNING ");
 
         writeSettings(directory, "{level: info, format: json}");
-        assertThat(new ProcessBuilder("sh", "-c", "kill -HUP " + agent.pid()).start().waitFor())
+        assertThat(new ProcessBuilder("sh", "-c", "kill -HUP " + agent.pid())
+                        .start()
+                        .waitFor())
                 .isZero();
         assertThat(readUntil(output, "has changed: restarting its agent"))
                 .startsWith("<6>{\"time\":")

@@ -129,10 +129,12 @@ class AgentSettingsTest {
                 """;
         assertThat(read("engine: mysql\n" + server).server())
                 .isInstanceOfSatisfying(
-                        SqlEngineSettings.class, sql -> assertThat(sql.dialect()).isEqualTo(SqlDialect.MYSQL));
+                        SqlEngineSettings.class,
+                        sql -> assertThat(sql.dialect()).isEqualTo(SqlDialect.MYSQL));
         assertThat(read("engine: mariadb\n" + server).server())
                 .isInstanceOfSatisfying(
-                        SqlEngineSettings.class, sql -> assertThat(sql.dialect()).isEqualTo(SqlDialect.MARIADB));
+                        SqlEngineSettings.class,
+                        sql -> assertThat(sql.dialect()).isEqualTo(SqlDialect.MARIADB));
         assertThatThrownBy(() -> read("engine: oracle\n" + server))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("redis");

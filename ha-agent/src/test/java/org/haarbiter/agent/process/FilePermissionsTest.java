@@ -23,7 +23,8 @@ class FilePermissionsTest {
         try {
             int pid = (int) server.pid();
             Eventually.await("the process runs sleep", Duration.ofSeconds(60))
-                    .until(() -> Files.readString(Path.of("/proc/" + pid + "/comm")).startsWith("sleep"));
+                    .until(() ->
+                            Files.readString(Path.of("/proc/" + pid + "/comm")).startsWith("sleep"));
             Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
             assertThat(FilePermissions.checkWriteAccess(pid, directory))
                     .isEqualTo(new FilePermissions.Denial(

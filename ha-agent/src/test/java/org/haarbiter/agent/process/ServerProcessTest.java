@@ -68,8 +68,7 @@ class ServerProcessTest {
                             .contains(") T "));
             assertThat(process.pollExit()).isNull();
             process.kill();
-            Eventually.await("the process has exited", TIMEOUT)
-                    .until(() -> process.pollExit() != null);
+            Eventually.await("the process has exited", TIMEOUT).until(() -> process.pollExit() != null);
         } finally {
             child.destroyForcibly();
         }

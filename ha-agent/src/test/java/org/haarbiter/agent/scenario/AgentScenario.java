@@ -104,8 +104,7 @@ final class AgentScenario {
             case "position" -> {
                 line.requireAtMost(0);
                 MemberReport report = agent.report();
-                print("reports received " + report.received() + ", required acks "
-                        + report.requiredAcks());
+                print("reports received " + report.received() + ", required acks " + report.requiredAcks());
             }
             case "failed" -> {
                 String problem = line.argument(1, "problem").replace('_', ' ');
@@ -147,8 +146,7 @@ final class AgentScenario {
             }
             case "grace-period" -> {
                 line.requireAtMost(0);
-                print("grace period before the server is killed: " + agent.graceNanos(nowNanos) / 1_000_000
-                        + " ms");
+                print("grace period before the server is killed: " + agent.graceNanos(nowNanos) / 1_000_000 + " ms");
             }
             case "check-lease" -> {
                 line.requireAtMost(1);
@@ -202,10 +200,9 @@ final class AgentScenario {
                             : ScenarioServer.instance(line.number(parts[1], "a process number"));
                 case "history-survives" -> survivesRestart = line.yesOrNo(parts[1], parts[0]);
                 default ->
-                    throw line.error(
-                            "unknown setting '" + parts[0]
-                                    + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                                    + " inherited-lease, complete-instance, history-survives)");
+                    throw line.error("unknown setting '" + parts[0]
+                            + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
+                            + " inherited-lease, complete-instance, history-survives)");
             }
         }
         start(
@@ -379,8 +376,8 @@ final class AgentScenario {
             return;
         }
         round = request.round();
-        print("peer lease request, round " + round + ", for " + request.leaseMillis() + " ms at epoch " + request.epoch()
-                + (request.writable() ? "" : ", to enable writes"));
+        print("peer lease request, round " + round + ", for " + request.leaseMillis() + " ms at epoch "
+                + request.epoch() + (request.writable() ? "" : ", to enable writes"));
     }
 
     private void deliverPeerResponse(ScenarioLine line, AgentCore agent) {
@@ -420,9 +417,8 @@ final class AgentScenario {
             print("engine: " + describe(step));
         }
         Goal goal = agent.goal();
-        String leaseText = goal != null && agent.hasLease(goal.epoch(), nowNanos)
-                ? "lease valid at epoch " + goal.epoch()
-                : "";
+        String leaseText =
+                goal != null && agent.hasLease(goal.epoch(), nowNanos) ? "lease valid at epoch " + goal.epoch() : "";
         if (!leaseText.equals(printedLease)) {
             print(leaseText.isEmpty() ? "no valid lease" : leaseText);
             printedLease = leaseText;

@@ -80,7 +80,8 @@ final class ScenarioServer {
                 node = new ClusterNode(
                         "n1", line.number(value, "a term; 0 for another node"), "c", new TreeMap<>(), List.of());
             case "lag" -> lagMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
-            case "max-loss" -> lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
+            case "max-loss" ->
+                lostMillis = value.equals("unknown") ? -1 : line.number(value, "a time in ms, or unknown");
             case "drops-unapplied" -> dropsUnappliedOnRestart = line.yesOrNo(value, setting);
             case "required-acks" -> requiredAcks = line.number(value, "a count");
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");

@@ -26,7 +26,8 @@ public final class Clusters {
      * @param body the leader's response, or one master's local view if there is no leader; null if neither is available
      * @param failure why the leader did not respond; null if it did
      */
-    public record QueryResult(@Nullable String body, @Nullable CliException failure) {
+    public record QueryResult(
+            @Nullable String body, @Nullable CliException failure) {
         /** The body; throws the failure if there is none. */
         public String requireBody() throws CliException {
             if (body == null) {

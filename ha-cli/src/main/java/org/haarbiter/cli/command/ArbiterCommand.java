@@ -21,7 +21,8 @@ abstract class ArbiterCommand extends HactlCommand {
     }
 
     /** The value of the parameter or option labelled GROUP; null if none was given. */
-    @Nullable String groupArgument() throws CliException {
+    @Nullable
+    String groupArgument() throws CliException {
         for (ArgSpec argument : spec().args()) {
             if (argument.paramLabel().equals("GROUP")
                     && !argument.originalStringValues().isEmpty()) {

@@ -158,8 +158,7 @@ abstract class AwaitSwitchCommand extends MutatingCommand {
                 && !view.dns().state().equals("pending");
     }
 
-    private static @Nullable SwitchView fetchSwitch(
-            AdminClient client, String group, long epoch) throws CliException {
+    private static @Nullable SwitchView fetchSwitch(AdminClient client, String group, long epoch) throws CliException {
         AuditLogView log = client.read(
                 client.get("/v1/log?limit=1&group=" + urlEncode(group) + "&epoch=" + epoch), AuditLogView.class);
         return log.switches().isEmpty() ? null : log.switches().get(0);

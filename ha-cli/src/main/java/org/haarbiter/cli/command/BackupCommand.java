@@ -26,8 +26,7 @@ final class BackupCommand extends ArbiterCommand {
 
     @Option(
             names = "--local",
-            description =
-                    "Back up the first master that responds, whose state may be stale. Works without a leader.")
+            description = "Back up the first master that responds, whose state may be stale. Works without a leader.")
     private boolean local;
 
     @Override

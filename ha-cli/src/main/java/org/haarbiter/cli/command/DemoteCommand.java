@@ -8,8 +8,8 @@ import picocli.CommandLine.Parameters;
 
 @Command(
         name = "demote",
-        description = "Switches over from the given primary to the best replica. Rejected if MEMBER is not the"
-                + " primary.")
+        description =
+                "Switches over from the given primary to the best replica. Rejected if MEMBER is not the" + " primary.")
 final class DemoteCommand extends GroupSwitchCommand {
     @Parameters(index = "1", paramLabel = "MEMBER", description = "The current primary.")
     private String member = "";

@@ -84,8 +84,7 @@ final class EndpointCommand extends ParentCommand {
 
         @Override
         int run(AdminClient client) throws CliException {
-            return show(
-                    client, "/v1/endpoints/" + AdminClient.urlEncode(name), EndpointGroupView.class, this::print);
+            return show(client, "/v1/endpoints/" + AdminClient.urlEncode(name), EndpointGroupView.class, this::print);
         }
 
         private void print(EndpointGroupView view) {

@@ -129,7 +129,8 @@ final class GroupCommand extends ParentCommand {
         int run(AdminClient client) throws CliException {
             checkReason();
             if (!confirmation.isGiven() && fetchGroup(client, group).epoch() > 0) {
-                confirmation.require(hactl(), "The arbiter will delete " + group + " with all its members and DNS records.", group);
+                confirmation.require(
+                        hactl(), "The arbiter will delete " + group + " with all its members and DNS records.", group);
             }
             send(client, new AdminCommand.DeleteGroup(group, user(), reason()));
             return ExitCode.OK;

@@ -54,7 +54,8 @@ final class GroupHistoryCommand extends ArbiterCommand {
             out().println("The audit log records no primary of group '" + log.group() + "'.");
             return;
         }
-        out().print(hactl().printer().table(List.of("SINCE", "PRIMARY", "EPOCH", "DURATION", "TYPE", "ACTOR", "REASON"), rows));
+        out().print(hactl().printer()
+                .table(List.of("SINCE", "PRIMARY", "EPOCH", "DURATION", "TYPE", "ACTOR", "REASON"), rows));
         if (log.hasMore()) {
             out().println("(for older entries: hactl log " + log.group() + " --until DURATION)");
         }

@@ -67,11 +67,7 @@ public final class Hactl {
                     LogCommand.class,
                     ReportCommand.class),
             new Category(
-                    "Troubleshooting",
-                    CheckCommand.class,
-                    WhyCommand.class,
-                    ExplainCommand.class,
-                    NoteCommand.class),
+                    "Troubleshooting", CheckCommand.class, WhyCommand.class, ExplainCommand.class, NoteCommand.class),
             new Category(
                     "Changing the primary",
                     PlanCommand.class,
@@ -135,9 +131,8 @@ public final class Hactl {
             names = "--cluster",
             scope = ScopeType.INHERIT,
             paramLabel = "NAME",
-            description =
-                    "The arbiter cluster, one of 'clusters' in hactl.yaml (default: $HA_CLUSTER, or the one that"
-                            + " manages the group).")
+            description = "The arbiter cluster, one of 'clusters' in hactl.yaml (default: $HA_CLUSTER, or the one that"
+                    + " manages the group).")
     private @Nullable String cluster;
 
     @Option(
@@ -167,9 +162,8 @@ public final class Hactl {
             names = "--token-file",
             scope = ScopeType.INHERIT,
             paramLabel = "FILE",
-            description =
-                    "A file with your token, readable only by you (default: $HA_TOKEN_FILE, or 'token-file' in"
-                            + " hactl.yaml).")
+            description = "A file with your token, readable only by you (default: $HA_TOKEN_FILE, or 'token-file' in"
+                    + " hactl.yaml).")
     private @Nullable Path tokenFile;
 
     @Option(

@@ -304,7 +304,8 @@ final class LogCommand extends ArbiterCommand {
                         ? ""
                         : " (" + switchView.origin().trigger() + ")"));
         if (switchView.safety().dataLossAccepted()) {
-            out().println("  Loss:     " + printer.problem("an operator accepted that acknowledged writes may be lost"));
+            out().println("  Loss:     "
+                    + printer.problem("an operator accepted that acknowledged writes may be lost"));
         }
         if (!switchView.safety().proof().isEmpty()) {
             out().println("  Proof:    " + switchView.safety().proof());

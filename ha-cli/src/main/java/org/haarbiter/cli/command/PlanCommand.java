@@ -33,9 +33,7 @@ final class PlanCommand extends ArbiterCommand {
             description = "The member to promote (default: the best eligible replica).")
     private String to = "";
 
-    @Option(
-            names = "--failover",
-            description = "Plan a failover even if the primary is healthy.")
+    @Option(names = "--failover", description = "Plan a failover even if the primary is healthy.")
     private boolean failover;
 
     @Override

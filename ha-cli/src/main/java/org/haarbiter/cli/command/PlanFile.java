@@ -37,7 +37,8 @@ record PlanFile(String group, String to, long epoch) {
         }
         if (Boolean.FALSE.equals(plan.get("accepted"))) {
             throw invalid(
-                    file, "the " + kind + " was rejected when it was planned: " + plan.get("message") + " (plan again)");
+                    file,
+                    "the " + kind + " was rejected when it was planned: " + plan.get("message") + " (plan again)");
         }
         String to = text(file, plan, "to");
         if (!(plan.get("epoch") instanceof Number epoch) || epoch.longValue() < 1) {

@@ -57,8 +57,8 @@ final class ReportCommand extends ArbiterCommand {
     }
 
     private void print(ReportView report, long requestedFromMillis) {
-        String intro = "Writes from " + TablePrinter.dateTime(report.fromMillis()) + " to " + TablePrinter.dateTime(report.toMillis())
-                + ", based on the audit log of " + report.respondingMaster();
+        String intro = "Writes from " + TablePrinter.dateTime(report.fromMillis()) + " to "
+                + TablePrinter.dateTime(report.toMillis()) + ", based on the audit log of " + report.respondingMaster();
         // Allow a minute of slack: the master's clock may differ, and the first log entry is never exactly at the
         // requested time.
         String note = report.fromMillis() > requestedFromMillis + 60_000

@@ -106,7 +106,8 @@ class CommandLineTest {
 
     @Test
     void optionWithoutValueIsReportedWithItsLabel() {
-        assertThat(hactl("log --limit").err()).isEqualTo("hactl: missing --limit N (usage: hactl log [GROUP] [OPTIONS])\n");
+        assertThat(hactl("log --limit").err())
+                .isEqualTo("hactl: missing --limit N (usage: hactl log [GROUP] [OPTIONS])\n");
     }
 
     @Test

@@ -52,8 +52,8 @@ class HactlPageTest {
     private static final Pattern COMMAND_MENTION =
             Pattern.compile("`hactl (?:-o json )?([a-z][a-z-]*)(?: ([^ `]+))?[^`]*`");
 
-    private static final Pattern GENERATED_SECTION =
-            Pattern.compile("(<!-- generated: ([a-z -]+) -->\n)(.*?)(<!-- end of generated section -->\n)", Pattern.DOTALL);
+    private static final Pattern GENERATED_SECTION = Pattern.compile(
+            "(<!-- generated: ([a-z -]+) -->\n)(.*?)(<!-- end of generated section -->\n)", Pattern.DOTALL);
 
     @Test
     void referenceMatchesCommands() throws IOException {

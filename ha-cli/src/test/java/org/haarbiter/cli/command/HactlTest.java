@@ -1117,7 +1117,10 @@ class HactlTest {
                 .contains(
                         "m1 " + arbiter.address() + " " + BuildVersion.VERSION,
                         "- " + unreachable + " unknown: unreachable");
-        assertThat(hactl("version", "-o", "json").json().at("/masters/0/version").asText())
+        assertThat(hactl("version", "-o", "json")
+                        .json()
+                        .at("/masters/0/version")
+                        .asText())
                 .isEqualTo(BuildVersion.VERSION);
     }
 

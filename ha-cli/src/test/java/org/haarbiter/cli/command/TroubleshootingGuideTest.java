@@ -50,8 +50,8 @@ class TroubleshootingGuideTest {
     void everyCodeIsUsedByProductCode() throws IOException {
         Pattern reference = Pattern.compile("ProblemCode\\.([A-Z][A-Z0-9_]+)");
         Set<String> unused = new TreeSet<>(CODES);
-        for (String module :
-                List.of("ha-common", "ha-agent", "dns-adapter/providers", "dns-adapter/server", "ha-master", "ha-cli")) {
+        for (String module : List.of(
+                "ha-common", "ha-agent", "dns-adapter/providers", "dns-adapter/server", "ha-master", "ha-cli")) {
             try (Stream<Path> files = Files.walk(Path.of("..", module, "src", "main", "java"))) {
                 for (Path file : files.filter(Files::isRegularFile).toList()) {
                     reference.matcher(Files.readString(file)).results().forEach(use -> unused.remove(use.group(1)));

@@ -65,8 +65,8 @@ public final class MetricsPage {
         TreeMap<String, Row> sorted = new TreeMap<>();
         rows.forEach(row -> sorted.put(row.name(), row));
         TreeMap<String, List<String>> alerts = alertsByMetric();
-        StringBuilder table =
-                new StringBuilder("| metric | type | labels | description | alerts |\n| --- | --- | --- | --- | --- |\n");
+        StringBuilder table = new StringBuilder(
+                "| metric | type | labels | description | alerts |\n| --- | --- | --- | --- | --- |\n");
         for (Row row : sorted.values()) {
             table.append("| `")
                     .append(row.name())

@@ -63,8 +63,7 @@ public final class SettingsPage {
                 .append(" |\n"));
         PAGE.checkTable(heading, table.toString());
         assertThat(keys.keySet())
-                .as(
-                        "every key needs a description: replace its '?' in docs/reference/configuration.md")
+                .as("every key needs a description: replace its '?' in docs/reference/configuration.md")
                 .allMatch(name -> descriptions.getOrDefault(name, "?").length() > 1);
     }
 

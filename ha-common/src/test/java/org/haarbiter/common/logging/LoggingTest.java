@@ -19,7 +19,8 @@ class LoggingTest {
     @Test
     void readsAndValidatesSettings() {
         assertThat(read("")).isEqualTo(new LogSettings(LogLevel.INFO, LogFormat.TEXT));
-        assertThat(read("log: {level: debug, format: json}")).isEqualTo(new LogSettings(LogLevel.DEBUG, LogFormat.JSON));
+        assertThat(read("log: {level: debug, format: json}"))
+                .isEqualTo(new LogSettings(LogLevel.DEBUG, LogFormat.JSON));
         assertThatThrownBy(() -> read("log: {level: loud, format: xml}"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessage("file:1: log.level: loud (must be one of error, warning, info, debug)\n"

@@ -17,7 +17,10 @@ class DaemonCommandLineTest {
 
     private static Invocation parse(String line) {
         return new DaemonCommandLine(
-                        "daemon", "Usage\n", new Syntax("check", null, null), new Syntax("restore", "--dry-run", "BACKUP"))
+                        "daemon",
+                        "Usage\n",
+                        new Syntax("check", null, null),
+                        new Syntax("restore", "--dry-run", "BACKUP"))
                 .parse(line.split(" ", -1));
     }
 

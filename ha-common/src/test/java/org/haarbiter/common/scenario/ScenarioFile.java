@@ -64,7 +64,8 @@ public final class ScenarioFile {
      */
     public String run(String file, String text, Consumer<ScenarioLine> script) {
         if (!text.startsWith("# ")) {
-            throw new IllegalArgumentException(file + ":1: must begin with a comment that describes the scenario (# ...)");
+            throw new IllegalArgumentException(
+                    file + ":1: must begin with a comment that describes the scenario (# ...)");
         }
         int lineNumber = 0;
         for (String line : text.lines().toList()) {

@@ -313,11 +313,15 @@ class TlsContextTest {
                 LinkClient attacker = client(server, TlsContext.load(stolen))) {
             await("the client connects", attacker::connected);
             Files.writeString(revoked, "not a number\n");
-            await("an error is reported", () -> reloader.problems().toString().contains(revoked + ":1: 'not a number'"));
+            await(
+                    "an error is reported",
+                    () -> reloader.problems().toString().contains(revoked + ":1: 'not a number'"));
             assertThat(attacker.connected()).isTrue();
             Files.writeString(
                     revoked, "serial=" + TestCa.serial(stolen).toUpperCase(Locale.ROOT) + "  # of g/m, stolen\n");
-            await("the revoked agent is disconnected", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
+            await(
+                    "the revoked agent is disconnected",
+                    () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
             try (LinkClient reconnected = newClient(TlsContext.load(stolen))) {
                 await("the revoked agent cannot reconnect", () -> reconnected.failure() != null);
             }
@@ -362,7 +366,9 @@ class TlsContextTest {
                     ca.issue("stolen", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m", Duration.ofSeconds(5)));
             try (LinkClient attacker = client(server, stolen)) {
                 await("the client connects", attacker::connected);
-                await("the revoked agent is disconnected", () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
+                await(
+                        "the revoked agent is disconnected",
+                        () -> agent.events.stream().anyMatch(event -> event.startsWith("disc")));
                 assertThat(Instant.now()).isBetween(expiresAt.minusSeconds(1), expiresAt.plusSeconds(5));
                 assertThat(reloader.problems())
                         .as("the local certificate expires in two days")

@@ -254,7 +254,10 @@ final class AdminHandlers {
 
     Reply execute(Call call) throws AdminException, IOException, InterruptedException {
         AdminCommand command = parseCommand(call);
-        LOG.info("{}: requested from {}", AdminCommandBinder.write(command), call.request().remoteAddress());
+        LOG.info(
+                "{}: requested from {}",
+                AdminCommandBinder.write(command),
+                call.request().remoteAddress());
         CommandResult result = await(backend.execute(command));
         return json(result.accepted() ? 200 : 409, result);
     }

@@ -201,7 +201,13 @@ public final class AdminServer implements AutoCloseable {
         }
         Authorizer.Caller caller = authorize(route, request);
         return route.handler()
-                .handle(handlers, new Route.Call(request, caller, name, route.parseQuery(request.uri().getRawQuery())));
+                .handle(
+                        handlers,
+                        new Route.Call(
+                                request,
+                                caller,
+                                name,
+                                route.parseQuery(request.uri().getRawQuery())));
     }
 
     /** Returns the caller; null if the route needs no authentication. */

@@ -96,7 +96,9 @@ final class DocumentationPages {
                     }
                 })
                 .build();
-        return HEAD + renderer.render(Parser.builder().extensions(extensions).build().parse(markdown));
+        return HEAD
+                + renderer.render(
+                        Parser.builder().extensions(extensions).build().parse(markdown));
     }
 
     private static boolean leavesDocumentation(String file, Link link) {

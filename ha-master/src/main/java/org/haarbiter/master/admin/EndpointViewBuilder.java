@@ -46,7 +46,8 @@ final class EndpointViewBuilder {
         CheckedEndpoint.State state = endpoint.state();
         CheckedEndpoint.ManualOverride override = state.override();
         List<EndpointGroupView.CheckResult> results = new ArrayList<>();
-        arbiter.checkResults(group, name, nowNanos).forEach((master, result) -> results.add(resultView(master, result)));
+        arbiter.checkResults(group, name, nowNanos)
+                .forEach((master, result) -> results.add(resultView(master, result)));
         return new EndpointGroupView.EndpointView(
                 name,
                 endpoint.address(),

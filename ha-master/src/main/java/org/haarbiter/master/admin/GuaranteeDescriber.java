@@ -89,7 +89,11 @@ final class GuaranteeDescriber {
         String failure = "Primary and a replica fail";
         if (!primaryFailure.survived()) {
             return new Guarantee(
-                    failure, false, WRITES_UNTIL_OPERATOR, false, "The group does not tolerate even the primary's failure alone.");
+                    failure,
+                    false,
+                    WRITES_UNTIL_OPERATOR,
+                    false,
+                    "The group does not tolerate even the primary's failure alone.");
         }
         if (ready.spareReplicas() < 1 || ready.candidates().size() < 2) {
             String needed = ready.spareReplicas() < 1
@@ -328,7 +332,8 @@ final class GuaranteeDescriber {
                 .filter(peer -> !observed.isFresh(peer))
                 .toList();
         if (!unreachable.isEmpty()) {
-            String cause = ", because it needs a peer lease from unreachable members: " + String.join(", ", unreachable);
+            String cause =
+                    ", because it needs a peer lease from unreachable members: " + String.join(", ", unreachable);
             return new Guarantee(failure, false, writes, true, fenced + cause + ".");
         }
         return new Guarantee(

@@ -164,12 +164,11 @@ final class ObservedGroup {
         if (decisive != null && decisive.rule() != Rule.ABORT_SWITCHOVER) {
             return decisive;
         }
-        Rule expectedRule =
-                switch (group.phase().kind()) {
-                    case DRAINING -> Rule.SELECT_SWITCHOVER_CANDIDATE;
-                    case DRILLING -> Rule.DRILL;
-                    case STEADY, SEALING, PREPARING, PROMOTING -> Rule.COMPLETE;
-                };
+        Rule expectedRule = switch (group.phase().kind()) {
+            case DRAINING -> Rule.SELECT_SWITCHOVER_CANDIDATE;
+            case DRILLING -> Rule.DRILL;
+            case STEADY, SEALING, PREPARING, PROMOTING -> Rule.COMPLETE;
+        };
         return explanations.stream()
                 .filter(e -> e.rule() == expectedRule)
                 .findFirst()

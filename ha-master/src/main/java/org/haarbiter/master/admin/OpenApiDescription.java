@@ -47,13 +47,17 @@ final class OpenApiDescription {
         ObjectNode document = json.createObjectNode().put("openapi", "3.1.0");
         document.putObject("info").put("title", "HA Arbiter admin API").put("version", "1");
         ObjectNode paths = document.putObject("paths");
-        routes.forEach(route -> paths.putObject(route.path()).set(route.method().toLowerCase(Locale.ROOT), operation(route)));
+        routes.forEach(
+                route -> paths.putObject(route.path()).set(route.method().toLowerCase(Locale.ROOT), operation(route)));
         ObjectNode components = document.putObject("components");
         components.putObject("schemas").setAll(schemas);
         ObjectNode schemes = components.putObject("securitySchemes");
         schemes.putObject("token").put("type", "http").put("scheme", "bearer");
         schemes.putObject("certificate").put("type", "mutualTLS");
-        schemes.putObject("session").put("type", "apiKey").put("in", "cookie").put("name", AdminHandlers.SESSION_COOKIE);
+        schemes.putObject("session")
+                .put("type", "apiKey")
+                .put("in", "cookie")
+                .put("name", AdminHandlers.SESSION_COOKIE);
         ArrayNode security = document.putArray("security");
         schemes.properties().forEach(scheme -> security.addObject().putArray(scheme.getKey()));
         return document;
@@ -198,13 +202,17 @@ final class OpenApiDescription {
         boolean isCommand = AdminCommand.class.isAssignableFrom(type);
         if (isCommand) {
             schema.put("x-required-role", AccessRole.requiredBy(type).label());
-            properties.putObject(AdminCommandBinder.ACTION).put("type", "string").put("const", AdminCommandBinder.action(type));
+            properties
+                    .putObject(AdminCommandBinder.ACTION)
+                    .put("type", "string")
+                    .put("const", AdminCommandBinder.action(type));
             required.add(AdminCommandBinder.ACTION);
         }
         for (RecordComponent component : type.getRecordComponents()) {
             ObjectNode property = schema(component.getGenericType(), input);
             if (component.getAnnotatedType().isAnnotationPresent(Nullable.class)) {
-                ArrayNode alternatives = properties.putObject(component.getName()).putArray("anyOf");
+                ArrayNode alternatives =
+                        properties.putObject(component.getName()).putArray("anyOf");
                 alternatives.add(property).addObject().put("type", "null");
             } else {
                 properties.set(component.getName(), property);

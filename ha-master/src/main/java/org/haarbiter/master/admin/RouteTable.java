@@ -60,12 +60,12 @@ final class RouteTable {
 
     static final List<Route> ROUTES = List.of(
             Route.get(
-                    STATUS_PATH,
-                    Access.VIEWER,
-                    StatusView.class,
-                    "Returns the status of the fleet. Supports gzip and `If-None-Match`.",
-                    (handlers, call) -> handlers.status(call, call.flag(LOCAL)),
-                    LOCAL)
+                            STATUS_PATH,
+                            Access.VIEWER,
+                            StatusView.class,
+                            "Returns the status of the fleet. Supports gzip and `If-None-Match`.",
+                            (handlers, call) -> handlers.status(call, call.flag(LOCAL)),
+                            LOCAL)
                     .withResponse(304, Void.class),
             view(
                     "/v1/groups/{name}",
@@ -173,14 +173,14 @@ final class RouteTable {
                     (handlers, call) -> handlers.backup(call, call.flag(LOCAL)),
                     LOCAL),
             Route.post(
-                    COMMANDS_PATH,
-                    Access.PER_COMMAND,
-                    AdminCommand.class,
-                    CommandResult.class,
-                    "Executes a command. The response is sent once the command is committed; a switch or rebuild"
-                            + " continues afterwards. Status 409 means that the command was rejected and nothing"
-                            + " changed.",
-                    AdminHandlers::execute)
+                            COMMANDS_PATH,
+                            Access.PER_COMMAND,
+                            AdminCommand.class,
+                            CommandResult.class,
+                            "Executes a command. The response is sent once the command is committed; a switch or rebuild"
+                                    + " continues afterwards. Status 409 means that the command was rejected and nothing"
+                                    + " changed.",
+                            AdminHandlers::execute)
                     .withResponse(409, CommandResult.class),
             Route.post(
                     "/v1/plans",
@@ -196,13 +196,13 @@ final class RouteTable {
                     "Returns the caller's name and role.",
                     AdminHandlers::caller),
             Route.post(
-                    "/v1/session",
-                    Access.PUBLIC,
-                    AdminHandlers.SessionRequest.class,
-                    CallerView.class,
-                    "Logs a browser in by returning its token as a cookie. An empty token removes the cookie, with"
-                            + " status 204.",
-                    AdminHandlers::session)
+                            "/v1/session",
+                            Access.PUBLIC,
+                            AdminHandlers.SessionRequest.class,
+                            CallerView.class,
+                            "Logs a browser in by returning its token as a cookie. An empty token removes the cookie, with"
+                                    + " status 204.",
+                            AdminHandlers::session)
                     .withResponse(204, Void.class),
             Route.get(
                     "/v1/openapi.json",
@@ -223,18 +223,18 @@ final class RouteTable {
                     "Returns this master's metrics in the Prometheus text format.",
                     (handlers, call) -> handlers.metrics()),
             Route.get(
-                    "/health",
-                    Access.PUBLIC,
-                    AdminHandlers.HealthView.class,
-                    "Returns 200 while this master's decision thread is responsive, otherwise 503.",
-                    (handlers, call) -> handlers.health())
+                            "/health",
+                            Access.PUBLIC,
+                            AdminHandlers.HealthView.class,
+                            "Returns 200 while this master's decision thread is responsive, otherwise 503.",
+                            (handlers, call) -> handlers.health())
                     .withResponse(503, AdminHandlers.HealthView.class),
             Route.get(
-                    "/leader",
-                    Access.PUBLIC,
-                    AdminHandlers.LeaderView.class,
-                    "Returns 200 on the leader and 503 on any other master.",
-                    (handlers, call) -> handlers.leader())
+                            "/leader",
+                            Access.PUBLIC,
+                            AdminHandlers.LeaderView.class,
+                            "Returns 200 on the leader and 503 on any other master.",
+                            (handlers, call) -> handlers.leader())
                     .withResponse(503, AdminHandlers.LeaderView.class));
 
     private RouteTable() {}

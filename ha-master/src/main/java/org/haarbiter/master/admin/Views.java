@@ -368,10 +368,12 @@ public final class Views {
                 .filter(m -> m.state().equals("unreachable"))
                 .toList();
         if (masterInfo.leader().isEmpty()) {
-            problems.add(Problem.critical(
-                    ProblemCode.NO_LEADER,
-                    "There is no leader, so no switch can happen and nothing can be changed.",
-                    "Bring " + majority(voters) + " of the " + voters + " masters up and make sure that they can reach each other. If they are permanently lost, see 'Recover from a lost quorum' in docs/how-to/manage-masters.md."));
+            problems.add(
+                    Problem.critical(
+                            ProblemCode.NO_LEADER,
+                            "There is no leader, so no switch can happen and nothing can be changed.",
+                            "Bring " + majority(voters) + " of the " + voters
+                                    + " masters up and make sure that they can reach each other. If they are permanently lost, see 'Recover from a lost quorum' in docs/how-to/manage-masters.md."));
         }
         for (MasterView master : unreachable) {
             int spare = voters - unreachable.size() - majority(voters);

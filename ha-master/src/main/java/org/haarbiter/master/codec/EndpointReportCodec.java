@@ -33,8 +33,7 @@ public final class EndpointReportCodec {
             TreeMap<String, EndpointReport.CheckResult> results = new TreeMap<>();
             for (EndpointCheckResultMessage result : group.getResultsList()) {
                 results.put(
-                        result.getEndpoint(),
-                        new EndpointReport.CheckResult(result.getHealthy(), result.getDetail()));
+                        result.getEndpoint(), new EndpointReport.CheckResult(result.getHealthy(), result.getDetail()));
             }
             groups.put(group.getGroup(), new EndpointReport.GroupResults(group.getSetIndex(), results));
         }

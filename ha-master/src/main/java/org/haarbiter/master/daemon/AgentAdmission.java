@@ -60,7 +60,8 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     /** Creates the listener, which binds its address in {@link #start}. */
     AgentAdmission(MasterSettings settings, @Nullable TlsContext tls, MasterLoop loop) {
         this.loop = loop;
-        this.retentionNanos = TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().heartbeatTimeoutMillis());
+        this.retentionNanos =
+                TimeUnit.MILLISECONDS.toNanos(10L * settings.timing().heartbeatTimeoutMillis());
         this.server = new LinkServer(
                 settings.self().agents(), tls, LinkSettings.of(settings.timing()), LINK_THREADS, Ticker.SYSTEM, this);
     }

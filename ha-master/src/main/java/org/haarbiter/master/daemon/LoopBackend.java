@@ -255,7 +255,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     public CompletableFuture<GroupView> group(String name, boolean local) {
         return runQuery(
                 local,
-                (arbiter, masterInfo, now, timestampMillis) -> Views.group(arbiter, masterInfo, name, now, timestampMillis));
+                (arbiter, masterInfo, now, timestampMillis) ->
+                        Views.group(arbiter, masterInfo, name, now, timestampMillis));
     }
 
     @Override
@@ -339,13 +340,15 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<EndpointsView> endpoints(boolean local) {
-        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> Views.endpoints(arbiter, masterInfo, now));
+        return runQuery(
+                local, (arbiter, masterInfo, now, timestampMillis) -> Views.endpoints(arbiter, masterInfo, now));
     }
 
     @Override
     public CompletableFuture<EndpointGroupView> endpointGroup(String name, boolean local) {
         return runQuery(
-                local, (arbiter, masterInfo, now, timestampMillis) -> Views.endpointGroup(arbiter, masterInfo, name, now));
+                local,
+                (arbiter, masterInfo, now, timestampMillis) -> Views.endpointGroup(arbiter, masterInfo, name, now));
     }
 
     @Override

@@ -197,7 +197,11 @@ final class PeerLink {
     }
 
     private void send(
-            Channel target, RaftMessageKind kind, Message message, @Nullable InvokeCallback callback, long timeoutMillis) {
+            Channel target,
+            RaftMessageKind kind,
+            Message message,
+            @Nullable InvokeCallback callback,
+            long timeoutMillis) {
         if (target != readyChannel) {
             complete(callback, null, new ConnectionFailureException("the connection to master " + peer + " was lost"));
             return;
@@ -280,7 +284,12 @@ final class PeerLink {
         GenerationRequest request = GenerationRequest.newBuilder()
                 .setGeneration(transport.generations().generation())
                 .build();
-        send(target, RaftMessageKind.GENERATION, request, null, transport.settings().electionTimeoutMillis());
+        send(
+                target,
+                RaftMessageKind.GENERATION,
+                request,
+                null,
+                transport.settings().electionTimeoutMillis());
     }
 
     private void connect() {

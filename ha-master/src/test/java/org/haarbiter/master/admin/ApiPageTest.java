@@ -71,7 +71,10 @@ class ApiPageTest {
     private void writeRoutes() {
         out.append("\n## Routes\n\nEvery query parameter is optional, and every `GET` route also accepts `HEAD`.\n");
         for (Route route : RouteTable.ROUTES) {
-            JsonNode operation = description.path("paths").path(route.path()).path(route.method().toLowerCase(Locale.ROOT));
+            JsonNode operation = description
+                    .path("paths")
+                    .path(route.path())
+                    .path(route.method().toLowerCase(Locale.ROOT));
             out.append("\n### " + code(route.toString()) + "\n\n" + route.description() + "\n\n");
             out.append("- Required role: " + route.access().label() + "\n");
             if (operation.has("requestBody")) {
@@ -116,13 +119,18 @@ class ApiPageTest {
             StringBuilder text = new StringBuilder(summary(name));
             for (Map.Entry<String, JsonNode> field : schema.path("properties").properties()) {
                 if (!List.of("command", "actor", "reason").contains(field.getKey())) {
-                    JsonNode type = field.getValue().has("anyOf") ? field.getValue().at("/anyOf/0") : field.getValue();
+                    JsonNode type =
+                            field.getValue().has("anyOf") ? field.getValue().at("/anyOf/0") : field.getValue();
                     fields.add(fieldName(schema, field.getKey()) + " (" + typeName(type) + ")");
                     String meaning = parameter(name, field.getKey());
                     text.append(meaning.isEmpty() ? "" : " " + code(field.getKey()) + ": " + meaning + ".");
                 }
             }
-            row(code(command.getKey()), schema.path("x-required-role").asText(), String.join(", ", fields), text.toString());
+            row(
+                    code(command.getKey()),
+                    schema.path("x-required-role").asText(),
+                    String.join(", ", fields),
+                    text.toString());
         });
     }
 
@@ -138,20 +146,30 @@ class ApiPageTest {
             if (name.equals("ProblemCode")) {
                 out.append("\nA string. [Troubleshooting](../how-to/troubleshooting.md) describes each code.\n");
             } else if (entry.getValue().has("enum")) {
-                List<String> values = entry.getValue().path("enum").valueStream().map(value -> code(value.asText())).toList();
+                List<String> values = entry.getValue()
+                        .path("enum")
+                        .valueStream()
+                        .map(value -> code(value.asText()))
+                        .toList();
                 out.append("\nOne of " + String.join(", ", values) + ".\n");
             } else {
                 header("field", "type", "description");
-                entry.getValue().path("properties").properties().forEach(field -> row(
-                        fieldName(schemas.path(name + INPUT), field.getKey()),
-                        typeName(field.getValue()),
-                        parameter(name, field.getKey())));
+                entry.getValue()
+                        .path("properties")
+                        .properties()
+                        .forEach(field -> row(
+                                fieldName(schemas.path(name + INPUT), field.getKey()),
+                                typeName(field.getValue()),
+                                parameter(name, field.getKey())));
             }
         }
     }
 
     private static String fieldName(JsonNode inputSchema, String field) {
-        boolean required = inputSchema.path("required").valueStream().anyMatch(name -> name.asText().equals(field));
+        boolean required = inputSchema
+                .path("required")
+                .valueStream()
+                .anyMatch(name -> name.asText().equals(field));
         return required ? "**" + code(field) + "**" : code(field);
     }
 

@@ -74,7 +74,9 @@ class AuditHistoryTest {
 
         AuditHistory.Range newest = history.readSince(0, state, Function.identity(), 3);
         assertThat(newest.events()).extracting(AuditEvent::index).containsExactlyElementsOf(indexes(28, 2_030));
-        assertThat(newest.fromMillis()).as("dropped events are reported as truncated").isEqualTo(28_000);
+        assertThat(newest.fromMillis())
+                .as("dropped events are reported as truncated")
+                .isEqualTo(28_000);
     }
 
     @Test

@@ -130,7 +130,9 @@ class HeartbeatResponderTest {
         responder.onRoundEnded(staleRound, true);
         assertThat(takeResponses()).isEmpty();
         responder.onRoundEnded(startRound(200), true);
-        assertThat(takeResponses()).as("the agent that reported to the previous leader").containsExactly("a 1");
+        assertThat(takeResponses())
+                .as("the agent that reported to the previous leader")
+                .containsExactly("a 1");
     }
 
     @Test

@@ -247,7 +247,9 @@ class ZoneBuilderTest {
         GroupRecordPlanner planner = new GroupRecordPlanner("{group}-rw", "{group}-ro", 1);
         DesiredRecords names =
                 planner.plan(Objects.requireNonNull(state.endpoints().get("shop")), new TreeMap<>());
-        assertThat(names.epoch()).as("the answer for clients outside all regions").isEqualTo(5);
+        assertThat(names.epoch())
+                .as("the answer for clients outside all regions")
+                .isEqualTo(5);
         assertThat(names.names())
                 .containsExactly(new DesiredRecords.AddressName("shop", List.of("10.2.0.1", "2001:db8::2"), 5));
     }

@@ -161,7 +161,8 @@ class EndpointCheckerTest {
     }
 
     private static void await(BooleanSupplier condition) {
-        Eventually.await("the condition holds", Duration.ofSeconds(AWAIT_SECONDS)).until(condition::getAsBoolean);
+        Eventually.await("the condition holds", Duration.ofSeconds(AWAIT_SECONDS))
+                .until(condition::getAsBoolean);
     }
 
     // Servers

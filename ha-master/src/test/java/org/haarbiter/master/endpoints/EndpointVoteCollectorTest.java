@@ -29,7 +29,8 @@ import org.junit.jupiter.api.Test;
 /** Tests vote collection on m1, the leader of three masters. */
 class EndpointVoteCollectorTest {
     private static final int HEARTBEAT_TIMEOUT_MILLIS = 200;
-    private static final QuorumTopology MASTERS = new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "", "m2", "", "m3", "")));
+    private static final QuorumTopology MASTERS =
+            new QuorumTopology("m1", new TreeMap<>(Map.of("m1", "", "m2", "", "m3", "")));
 
     private final Arbiter arbiter = new Arbiter(
             new Timeouts(
@@ -116,10 +117,7 @@ class EndpointVoteCollectorTest {
         Objects.requireNonNull(responses.remove("m3"))
                 .completeExceptionally(new IllegalStateException("no connection"));
         tick(201);
-        assertThat(queried)
-                .as("m3 failed and is queried again")
-                .endsWith("m3")
-                .hasSize(6);
+        assertThat(queried).as("m3 failed and is queried again").endsWith("m3").hasSize(6);
     }
 
     @Test

@@ -33,7 +33,8 @@ class GenerationGuardTest {
     void masterWithLogAcceptsRequestsOnlyFromSameGeneration() throws IOException {
         guard.setGeneration(5);
         guard.onLogOpened(false);
-        for (RaftMessageKind request : List.of(RaftMessageKind.VOTE, RaftMessageKind.APPEND, RaftMessageKind.INSTALL_SNAPSHOT)) {
+        for (RaftMessageKind request :
+                List.of(RaftMessageKind.VOTE, RaftMessageKind.APPEND, RaftMessageKind.INSTALL_SNAPSHOT)) {
             assertThat(guard.admits(request, 4)).isFalse();
             assertThat(guard.admits(request, 5)).isTrue();
             assertThat(guard.admits(request, 6)).isFalse();

@@ -158,7 +158,9 @@ class EvacuationTest extends TenGroupFixture {
             agent(new org.haarbiter.master.core.observed.PeerLivenessReport.MemberName(group, "a"))
                     .killServer();
         }
-        assertThat(advance(5_000)).as("the other group's primary is in the south").containsExactly("g9");
+        assertThat(advance(5_000))
+                .as("the other group's primary is in the south")
+                .containsExactly("g9");
         nowMillis += 60_000;
         apply(Objects.requireNonNull(arbiter.expirePause(nowMillis)));
         assertThat(arbiter.expirePause(nowMillis)).isNull();

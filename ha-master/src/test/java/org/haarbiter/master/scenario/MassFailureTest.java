@@ -94,7 +94,9 @@ class MassFailureTest extends TenGroupFixture {
                 .as("no master has responded")
                 .isEmpty();
         reportFromPeer("m3", Set.of(primary(0), primary(1)), 18);
-        assertThat(advance(STEP_MILLIS)).as("the confirmation timeout has expired").isNotEmpty();
+        assertThat(advance(STEP_MILLIS))
+                .as("the confirmation timeout has expired")
+                .isNotEmpty();
     }
 
     @Test

@@ -220,8 +220,7 @@ final class MasterScenario {
                         new AdminCommand.Unfence(GROUP, line.argument(0, "member"), "ann", "it has a new disk"));
             case "drills" -> {
                 line.requireAtMost(1);
-                DrillPolicy drills =
-                        line.oneOf(DrillPolicy.class, line.argument(0, "drill policy"), "drill policy");
+                DrillPolicy drills = line.oneOf(DrillPolicy.class, line.argument(0, "drill policy"), "drill policy");
                 submit(
                         requireLeader(line),
                         new AdminCommand.SetPolicy(
@@ -336,11 +335,10 @@ final class MasterScenario {
                     hooks = new HookTimeouts(hooks.switchoverMillis(), line.millis(parts[1], "a timeout"), false);
                 case "sync-replica-timeout" -> syncReplicaTimeout = line.millis(parts[1], "a timeout");
                 default ->
-                    throw line.error(
-                            "unknown setting '" + parts[0]
-                                    + "' (known: heartbeat-timeout, lease, replica-wait, drain-timeout, durability,"
-                                    + " max-lag, sync-replica-timeout, cooldown, switchover-hook-timeout,"
-                                    + " failover-hook-timeout)");
+                    throw line.error("unknown setting '" + parts[0]
+                            + "' (known: heartbeat-timeout, lease, replica-wait, drain-timeout, durability,"
+                            + " max-lag, sync-replica-timeout, cooldown, switchover-hook-timeout,"
+                            + " failover-hook-timeout)");
             }
             timeouts = new Timeouts(
                     heartbeatTimeout,
@@ -980,7 +978,9 @@ final class MasterScenario {
                 + (goal.peers().peers().isEmpty()
                         ? ""
                         : ", peers " + goal.peers().names()
-                                + (goal.peers().leaseEnabled() ? " (peer lease enabled)" : " (peer lease not enabled yet)"))
+                                + (goal.peers().leaseEnabled()
+                                        ? " (peer lease enabled)"
+                                        : " (peer lease not enabled yet)"))
                 + " (" + goal.reason() + ")";
     }
 

@@ -229,7 +229,8 @@ final class ScenarioAgent {
             case "probed" -> probed = line.yesOrNo(value, setting);
             case "receiving" -> receiving = line.yesOrNo(value, setting);
             case "applying" -> applying = line.yesOrNo(value, setting);
-            case "source-last-seen" -> sourceLastSeenMillis = line.millis(value, "the time since the last contact with the source");
+            case "source-last-seen" ->
+                sourceLastSeenMillis = line.millis(value, "the time since the last contact with the source");
             case "lag" -> lagMillis = line.millis(value, "a lag");
             case "received" -> received = value;
             case "applied" -> applied = value;
@@ -265,7 +266,8 @@ final class ScenarioAgent {
             case "purged" -> purged = value;
             case "elected-term" -> electedTerm = line.number(value, "a term; 0 for another node");
             case "nodes" -> nodes = List.of(value.split(",", -1));
-            case "peer-lease-requested" -> leaseRequestMillis = line.millis(value, "the time since the last peer lease request");
+            case "peer-lease-requested" ->
+                leaseRequestMillis = line.millis(value, "the time since the last peer lease request");
             case "electable" -> priority = line.yesOrNo(value, setting) ? 100 : 0;
             case "priority" -> priority = Math.toIntExact(line.number(value, "a priority"));
             default -> throw line.error("unknown setting '" + setting + "' (known: " + SETTINGS + ")");

@@ -57,7 +57,10 @@ public final class DnsBench implements Callable<Integer> {
             description = "queries per second at which latency is measured (default: ${DEFAULT-VALUE})")
     private int rate = 10_000;
 
-    @Option(names = "--only", split = ",", description = "servers to run: embedded, BIND, Knot, PowerDNS (default: all)")
+    @Option(
+            names = "--only",
+            split = ",",
+            description = "servers to run: embedded, BIND, Knot, PowerDNS (default: all)")
     private List<String> serverNames = List.of("embedded", "BIND", "Knot", "PowerDNS");
 
     @Option(

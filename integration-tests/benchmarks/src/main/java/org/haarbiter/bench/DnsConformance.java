@@ -323,7 +323,9 @@ public final class DnsConformance implements Callable<Integer> {
                             expect(!m.getHeader().getFlag(Flags.TC), "TC"),
                             expect(!m.getHeader().getFlag(Flags.RA), "RA"),
                             expect(!m.getHeader().getFlag(Flags.AD), "AD"),
-                            expect(m.getHeader().getFlag(Flags.RD) == (flag == Flags.RD), "RD differs from the query")));
+                            expect(
+                                    m.getHeader().getFlag(Flags.RD) == (flag == Flags.RD),
+                                    "RD differs from the query")));
         }
         check("query with the reserved bit set: not in the response", () -> {
             byte[] query = query(ZONE, Type.SOA).toWire();

@@ -124,8 +124,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
         Map<String, Object> values = new LinkedHashMap<>();
         values.put("profile", profile);
         values.put("runs", runs);
-        values.put(
-                "first_server_ms", summarize("HTTP request to the first server", firstServerMillis));
+        values.put("first_server_ms", summarize("HTTP request to the first server", firstServerMillis));
         for (Map.Entry<String, double[]> entry : delays.entrySet()) {
             values.put(
                     entry.getKey().replaceAll("[^A-Za-z]+", "_") + "_ms",

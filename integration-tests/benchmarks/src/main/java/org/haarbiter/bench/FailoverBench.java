@@ -40,7 +40,10 @@ import picocli.CommandLine.Option;
  * production sees the first failover of its processes. With {@code --warm} they serve all runs, and an SQL server with errant
  * transactions is rebuilt between runs.
  */
-@Command(name = "failover", mixinStandardHelpOptions = true, description = "Injects a fault into a primary repeatedly, and measures each failover.")
+@Command(
+        name = "failover",
+        mixinStandardHelpOptions = true,
+        description = "Injects a fault into a primary repeatedly, and measures each failover.")
 public final class FailoverBench implements Callable<Integer> {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
 
@@ -265,7 +268,8 @@ public final class FailoverBench implements Callable<Integer> {
             return Optional.of("--baseline sentinel: supports only redis (--engine is " + engine.label() + ")");
         }
         if (baseline == Baseline.SENTINEL && client == FailoverRun.Client.DNS) {
-            return Optional.of("--client dns: Sentinel publishes nothing in DNS (must be any or sentinel with --baseline)");
+            return Optional.of(
+                    "--client dns: Sentinel publishes nothing in DNS (must be any or sentinel with --baseline)");
         }
         if (client == FailoverRun.Client.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
             return Optional.of(
@@ -388,8 +392,8 @@ public final class FailoverBench implements Callable<Integer> {
     static void awaitRecovered(TestCluster cluster, String failedServer) throws IOException, InterruptedException {
         if (!cluster.api()
                 .awaitRecoveredOrDiverged(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT)) {
-            System.out.println("         " + failedServer
-                    + " has errant transactions, so the arbiter keeps it" + " fenced; rebuilding it");
+            System.out.println("         " + failedServer + " has errant transactions, so the arbiter keeps it"
+                    + " fenced; rebuilding it");
             if (HactlRunner.run(
                             cluster,
                             "rebuild",

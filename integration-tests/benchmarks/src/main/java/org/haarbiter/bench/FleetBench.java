@@ -42,7 +42,10 @@ public final class FleetBench implements Callable<Integer> {
     private static final Pattern HEAP_USED =
             Pattern.compile("(?:def new|tenured) +generation.* used ([0-9]+)K|garbage-first heap.* used ([0-9]+)K");
 
-    @Option(names = "--groups", defaultValue = "1000", description = "number of groups of 4 members (default: ${DEFAULT-VALUE})")
+    @Option(
+            names = "--groups",
+            defaultValue = "1000",
+            description = "number of groups of 4 members (default: ${DEFAULT-VALUE})")
     private int groups = 1000;
 
     @Option(
@@ -54,7 +57,10 @@ public final class FleetBench implements Callable<Integer> {
     @Mixin
     private LargeFleet.Options options = new LargeFleet.Options();
 
-    @Option(names = "--seconds", defaultValue = "30", description = "duration of the measurement (default: ${DEFAULT-VALUE})")
+    @Option(
+            names = "--seconds",
+            defaultValue = "30",
+            description = "duration of the measurement (default: ${DEFAULT-VALUE})")
     private int seconds = 30;
 
     @Option(names = "--runs", defaultValue = "9", description = "runs of each command (default: ${DEFAULT-VALUE})")
@@ -80,9 +86,10 @@ public final class FleetBench implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         if (groups < 1 || groups > LargeFleet.MAX_GROUPS || (masters != 1 && masters != 3) || seconds < 1 || runs < 1) {
-            System.err.println("--groups: " + groups + " (must be 1 to 2500: a master accepts 10,000 agents); --masters: "
-                    + masters + " (must be 1 or 3); --seconds: " + seconds + ", --runs: " + runs
-                    + " (must be 1 or more)");
+            System.err.println(
+                    "--groups: " + groups + " (must be 1 to 2500: a master accepts 10,000 agents); --masters: "
+                            + masters + " (must be 1 or 3); --seconds: " + seconds + ", --runs: " + runs
+                            + " (must be 1 or more)");
             return CommandLine.ExitCode.USAGE;
         }
         if (watchers < 0 || watchers > 500 || (watchers > 0 && groups <= 3 * ROUNDS * runs)) {
@@ -242,8 +249,8 @@ public final class FleetBench implements Callable<Integer> {
             CommandOutput output = CommandOutput.run(builder);
             millis[run] = (System.nanoTime() - startNanos) / 1e6;
             if (output.exitCode() != 0) {
-                throw new IOException("hactl " + String.join(" ", arguments) + " exited with " + output.exitCode() + ": "
-                        + output.err());
+                throw new IOException("hactl " + String.join(" ", arguments) + " exited with " + output.exitCode()
+                        + ": " + output.err());
             }
         }
         Distribution distribution = Distribution.of(millis);

@@ -36,7 +36,11 @@ public final class GrowthBench implements Callable<Integer> {
     /** A picture of the fleet is kept for a second at the most. */
     private static final int STATUS_CACHE_MILLIS = 1_100;
 
-    @Option(names = "--groups", split = ",", paramLabel = "N", description = "numbers of groups (default: 1,10,100,1000,2500)")
+    @Option(
+            names = "--groups",
+            split = ",",
+            paramLabel = "N",
+            description = "numbers of groups (default: 1,10,100,1000,2500)")
     private List<Integer> sizes = List.of(1, 10, 100, 1_000, 2_500);
 
     @Option(names = "--runs", description = "kills and API requests per fleet size (default: ${DEFAULT-VALUE})")
@@ -104,16 +108,12 @@ public final class GrowthBench implements Callable<Integer> {
             statusMillis[run] = timeGet(fleet, "/v1/status");
         }
         logBytes += fleet.metric(1, "ha_raft_applied_bytes_total");
-        add(
-                "kill to new primary writable, ms",
-                Distribution.of(writableMillis).median());
+        add("kill to new primary writable, ms", Distribution.of(writableMillis).median());
         add("kill to DNS updated, ms", Distribution.of(dnsMillis).median());
         add("Raft log per failover and rejoin, KB", logBytes / runs / 1_000);
         add("one group's `why`, ms", Distribution.of(explainMillis).median());
         add("snapshot, KB", fleet.snapshotBytes() / 1_000.0);
-        add(
-                "fleet status response, ms",
-                Distribution.of(statusMillis).median());
+        add("fleet status response, ms", Distribution.of(statusMillis).median());
         add("fleet status, compressed, KB", fleet.get(1, "/v1/status", "gzip").length / 1_000.0);
         long pid = fleet.master(1).pid();
         double cpuSeconds = -ProcessStats.cpuSeconds(pid);

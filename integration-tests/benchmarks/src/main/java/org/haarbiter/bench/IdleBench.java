@@ -22,7 +22,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /** Measures what masters and agents take of a machine while nothing happens, as the kernel counts it. */
-@Command(name = "idle", mixinStandardHelpOptions = true, description = "Measures the CPU and memory use of idle masters and agents.")
+@Command(
+        name = "idle",
+        mixinStandardHelpOptions = true,
+        description = "Measures the CPU and memory use of idle masters and agents.")
 public final class IdleBench implements Callable<Integer> {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
 
@@ -35,7 +38,10 @@ public final class IdleBench implements Callable<Integer> {
             description = "seconds before measuring (default: ${DEFAULT-VALUE})")
     private int settleSeconds = 90;
 
-    @Option(names = "--seconds", defaultValue = "30", description = "duration of the measurement (default: ${DEFAULT-VALUE})")
+    @Option(
+            names = "--seconds",
+            defaultValue = "30",
+            description = "duration of the measurement (default: ${DEFAULT-VALUE})")
     private int seconds = 30;
 
     @Option(

@@ -68,7 +68,9 @@ public final class LoadBench implements Callable<Integer> {
             defaultValue = "5")
     private int pauseSeconds = 5;
 
-    @Option(names = "--work", description = "an empty directory for all files, which are kept (default: a temporary directory)")
+    @Option(
+            names = "--work",
+            description = "an empty directory for all files, which are kept (default: a temporary directory)")
     private Path workDir = Path.of("");
 
     @Option(names = "--json", description = "print the results as one JSON object on the last line")

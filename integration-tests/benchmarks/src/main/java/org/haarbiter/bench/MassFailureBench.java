@@ -27,7 +27,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** Injects faults into a large fleet, and measures how long its groups go without writes. */
-@Command(name = "mass-failure", mixinStandardHelpOptions = true, description = "Injects faults into many groups at once.")
+@Command(
+        name = "mass-failure",
+        mixinStandardHelpOptions = true,
+        description = "Injects faults into many groups at once.")
 public final class MassFailureBench implements Callable<Integer> {
     private static final String LOST_SITE = "north";
     private static final int LOST_MASTER = 1 + LoopbackMasters.SITES.indexOf(LOST_SITE);

@@ -28,7 +28,10 @@ import picocli.CommandLine.Option;
  * Measures how soon the masters have a leader, and whether they keep it. The processes are those of a complete test cluster, with servers and
  * agents. The masters' state is read from their admin API every few milliseconds.
  */
-@Command(name = "masters", mixinStandardHelpOptions = true, description = "Times leader elections, and counts needless leader changes under CPU load.")
+@Command(
+        name = "masters",
+        mixinStandardHelpOptions = true,
+        description = "Times leader elections, and counts needless leader changes under CPU load.")
 public final class MastersBench implements Callable<Integer> {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long POLL_NANOS = 2_000_000;
@@ -89,8 +92,9 @@ public final class MastersBench implements Callable<Integer> {
     /** The time from the SIGKILL of the leader until another master knows that it leads. The killed master is back when this returns. */
     private static double nextLeaderMillis(TestCluster cluster) throws IOException {
         String leader = cluster.masters().awaitLeader(TIMEOUT);
-        List<String> others =
-                cluster.masters().names().stream().filter(m -> !m.equals(leader)).toList();
+        List<String> others = cluster.masters().names().stream()
+                .filter(m -> !m.equals(leader))
+                .toList();
         long killNanos = System.nanoTime();
         cluster.master(leader).kill9();
         double millis = millisUntilLeader(cluster, others, killNanos);

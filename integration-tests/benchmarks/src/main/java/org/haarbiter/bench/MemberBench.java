@@ -183,7 +183,8 @@ public final class MemberBench implements Callable<Integer> {
         double serviceCpuAfterReads = ProcessStats.cpuSeconds(servicePid);
         int writes;
         try (WriteWorkload direct = WriteWorkload.start(
-                fleet.cluster().dns().writeTarget(), WriteWorkload.Config.of(4, RATE).withFirstId(1_000_000_000L))) {
+                fleet.cluster().dns().writeTarget(),
+                WriteWorkload.Config.of(4, RATE).withFirstId(1_000_000_000L))) {
             LockSupport.parkNanos(Duration.ofSeconds(COST_SECONDS).toNanos());
             writes = direct.history().ids().size();
         }
@@ -203,11 +204,7 @@ public final class MemberBench implements Callable<Integer> {
         int transactions = RATE * COST_SECONDS;
         double transactionCpu = measureTransactions(primary, transactions);
         double cpuPerBinding = (cpuAfterBindings[0] - cpuAtStart[0]) / Math.max(1, bindings);
-        reportCost(
-                "MySQL, per bind or unbind",
-                "mysql_ms_per_binding",
-                cpuAfterBindings[0] - cpuAtStart[0],
-                bindings);
+        reportCost("MySQL, per bind or unbind", "mysql_ms_per_binding", cpuAfterBindings[0] - cpuAtStart[0], bindings);
         reportCost("MySQL, per direct insert", "mysql_ms_per_insert", cpuAfterInserts - cpuAfterReads, writes);
         reportCost("MySQL, per direct transaction", "mysql_ms_per_transaction", transactionCpu, transactions);
         reportCost(

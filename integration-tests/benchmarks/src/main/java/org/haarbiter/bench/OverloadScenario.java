@@ -219,8 +219,8 @@ final class OverloadScenario implements AutoCloseable {
         }
         for (int downAfter : DOWN_AFTER_MILLIS) {
             String name = "sentinel" + downAfter;
-            ReplicatedGroup<? extends DatabaseServer> added = cluster.servers().startUnmanagedGroup(
-                    name, FIRST_SENTINEL_GROUP + monitored.size(), TestClusterSpec.Engine.REDIS);
+            ReplicatedGroup<? extends DatabaseServer> added = cluster.servers()
+                    .startUnmanagedGroup(name, FIRST_SENTINEL_GROUP + monitored.size(), TestClusterSpec.Engine.REDIS);
             SentinelSystem.configureForSentinel(added.servers());
             monitored.add(
                     SentinelProcess.MonitoredGroup.of(name, added.primary().address(), downAfter));

@@ -116,7 +116,8 @@ final class SentinelMassFailure implements AutoCloseable {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
         System.out.println(count + " primaries are killed within a second; " + (count - outages.size())
-                + " groups accepted no write within " + TIMEOUT.toSeconds() + " s (the client's last error: " + lastError
+                + " groups accepted no write within " + TIMEOUT.toSeconds() + " s (the client's last error: "
+                + lastError
                 + ")");
         if (!outages.isEmpty()) {
             Distribution.of(outages.values().stream()

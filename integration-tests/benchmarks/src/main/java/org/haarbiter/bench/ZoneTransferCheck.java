@@ -100,9 +100,7 @@ final class ZoneTransferCheck {
             long extraFullTransfers = server.metrics().transfers().full() - fullTransfers;
             check.accept(
                     "the changes were transferred incrementally (IXFR)",
-                    extraFullTransfers == 0
-                            ? null
-                            : extraFullTransfers + " further full transfers (must be none)");
+                    extraFullTransfers == 0 ? null : extraFullTransfers + " further full transfers (must be none)");
             // By itself, and last: it copies the whole zone at each change.
             Secondary powerDnsSecondary = powerDns(workDir.resolve("powerdns-secondary"), powerDns, primary);
             secondaries.add(powerDnsSecondary);

@@ -183,7 +183,9 @@ public final class Demo implements Callable<Integer> {
             }
             if (engine == TestClusterSpec.Engine.REDIS) {
                 log("Sentinel clients can query any of "
-                        + cluster.masters().sentinelAddresses().stream().map(HostPort::toString).collect(Collectors.joining(", "))
+                        + cluster.masters().sentinelAddresses().stream()
+                                .map(HostPort::toString)
+                                .collect(Collectors.joining(", "))
                         + " for the primary of " + TestCluster.GROUP);
             }
             if (keep) {
@@ -281,7 +283,8 @@ public final class Demo implements Callable<Integer> {
 
     /** The console's URL for a browser on this machine. */
     static String consoleUrl(TestCluster cluster) {
-        return "http://" + cluster.masters().adminAddress(cluster.masters().names().get(0)) + "/console/";
+        return "http://"
+                + cluster.masters().adminAddress(cluster.masters().names().get(0)) + "/console/";
     }
 
     static void log(String text) {

@@ -189,7 +189,8 @@ public final class MemberDemo implements Callable<Integer> {
         CommandOutput verification = fleet.runCommand("verify", "--wait", "60", "--ledger", ledger);
         Demo.log(victim + " failed: " + verification.combined().strip());
         if (keep) {
-            String hostPrefix = String.join(" ", fleet.cluster().topology().clientHost().commandPrefix());
+            String hostPrefix =
+                    String.join(" ", fleet.cluster().topology().clientHost().commandPrefix());
             Demo.log("everything is left running. Open " + Demo.consoleUrl(fleet.cluster())
                     + (hostPrefix.isEmpty() ? "" : " in a browser started from the shell below")
                     + ", or try, in another terminal:");

@@ -20,7 +20,8 @@ final class ExternalReplicaFaults {
         Connection connection() {
             // Every other one is a binlog consumer that gives no identity.
             return new Connection(
-                    number % 2 == 0 ? "" : "unmanaged-" + number, semiSync ? SEMI_SYNC_HOST : "unmanaged-async-replica");
+                    number % 2 == 0 ? "" : "unmanaged-" + number,
+                    semiSync ? SEMI_SYNC_HOST : "unmanaged-async-replica");
         }
     }
 

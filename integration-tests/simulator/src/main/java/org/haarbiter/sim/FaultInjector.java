@@ -195,7 +195,8 @@ final class FaultInjector {
                 }
             }
             case 2 -> {
-                world.eventQueue.log("mass failure: no master receives heartbeats from one site, possibly the leader's");
+                world.eventQueue.log(
+                        "mass failure: no master receives heartbeats from one site, possibly the leader's");
                 String site = "s" + (1 + random.nextInt(3));
                 forEachServer(server -> {
                     if (site.equals(world.sites.get(server.name))) {
@@ -485,7 +486,8 @@ final class FaultInjector {
             schedule(
                     700 * i,
                     700 * i + 600,
-                    () -> world.command(new AdminCommand.Promote(group.name, primary.name, false, 0, "operator", "now")));
+                    () -> world.command(
+                            new AdminCommand.Promote(group.name, primary.name, false, 0, "operator", "now")));
         }
     }
 
@@ -593,7 +595,8 @@ final class FaultInjector {
 
     /** The leader and the primary reach only each other. The leader goes on answering, while another master is elected. */
     private void isolateLeaderWithPrimary(SimServer primary, SimMaster leader) {
-        world.eventQueue.log("compound: " + leader.name + " is deposed, and only " + primary.name + " still reaches it");
+        world.eventQueue.log(
+                "compound: " + leader.name + " is deposed, and only " + primary.name + " still reaches it");
         for (SimMaster master : world.masters) {
             if (master != leader) {
                 cutOneWay(leader.name, master.name, false);

@@ -193,7 +193,8 @@ final class InvariantChecker {
             // Comparing thousands of groups at each entry would take most of the run.
             boolean compareState = !world.isLarge() || index % 100 == 0;
             if (position < 0 || (compareState && !states.get(position).equals(after))) {
-                throw violation("9 masters apply the same log", master.name + " has a different state at index " + index);
+                throw violation(
+                        "9 masters apply the same log", master.name + " has a different state at index " + index);
             }
             return;
         }
@@ -581,7 +582,8 @@ final class InvariantChecker {
         // An acknowledgement that was under way when the replica was sealed may still come; what it acknowledges isn't
         // lost.
         boolean onNewPrimary = history.losslessChoice && promoted != null && promoted.contains(transaction);
-        // An operator who accepts a loss gives up the proof, that an old primary gets no acknowledgement, which stands in
+        // An operator who accepts a loss gives up the proof, that an old primary gets no acknowledgement, which stands
+        // in
         // for an
         // agent that can't fence.
         boolean accepted = server.unsupervised && epoch < history.lossEpoch;
@@ -590,7 +592,8 @@ final class InvariantChecker {
             throw violation(
                     "1 single writer",
                     server.name + " (epoch " + epoch + ") acknowledged " + SimServer.format(transaction) + " after "
-                            + (writer == null ? "?" : writer.name) + " had acknowledged a write at epoch " + history.lastWriteEpoch);
+                            + (writer == null ? "?" : writer.name) + " had acknowledged a write at epoch "
+                            + history.lastWriteEpoch);
         }
         if (lossless
                 && history.losslessChoice

@@ -232,7 +232,8 @@ final class SimEndpoints {
             return;
         }
         if (group.served().isEmpty()) {
-            throw world.invariants.violation("15 eligible endpoints are served", "no endpoint is served out of " + group);
+            throw world.invariants.violation(
+                    "15 eligible endpoints are served", "no endpoint is served out of " + group);
         }
         long eligible = group.endpoints().values().stream()
                 .filter(CheckedEndpoint::isEligible)

@@ -467,7 +467,8 @@ final class SimMaster extends SimProcess {
             }
         }
         schedule(
-                RESPONSE_TIMEOUT, () -> response.completeExceptionally(new TimeoutException(name + " does not respond")));
+                RESPONSE_TIMEOUT,
+                () -> response.completeExceptionally(new TimeoutException(name + " does not respond")));
         return response;
     }
 

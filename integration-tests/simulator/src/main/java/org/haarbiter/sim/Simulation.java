@@ -244,7 +244,8 @@ public final class Simulation {
                     }
                 } else if (world.explainJoin(group).startsWith(server.name + " has errant transactions ")) {
                     world.count("rebuilt-non-member");
-                    world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "its data can be discarded"));
+                    world.command(new AdminCommand.Rebuild(
+                            group.name, server.name, null, 0, "operator", "its data can be discarded"));
                 }
                 continue;
             }
@@ -261,7 +262,8 @@ public final class Simulation {
                             // What a primary's commits wait for isn't in its position, and this one alone could
                             // acknowledge it.
                             || world.explainJoin(group).startsWith(server.name + " has errant transactions "))) {
-                world.command(new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "errant transactions"));
+                world.command(
+                        new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "errant transactions"));
             }
         }
     }
@@ -327,7 +329,8 @@ public final class Simulation {
                         && world.random.percent(50)) {
                     SimServer other = group.servers.get(world.random.nextInt(group.servers.size()));
                     group.lastPromoteNanos = world.eventQueue.now();
-                    world.command(new AdminCommand.Promote(group.name, other.name, false, 0, "operator", "try another member"));
+                    world.command(new AdminCommand.Promote(
+                            group.name, other.name, false, 0, "operator", "try another member"));
                 } else if (!waiting && world.explain(group).contains("accept-data-loss")) {
                     world.count("operator-accepted-data-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);

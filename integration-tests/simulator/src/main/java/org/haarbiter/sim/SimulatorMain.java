@@ -61,8 +61,8 @@ public final class SimulatorMain {
     }
 
     private static void usage(String option) {
-        System.err.println(
-                "'" + option + "' is not a valid option (--seeds N, --from N, --step N, --seed N, --groups N, --verbose)");
+        System.err.println("'" + option
+                + "' is not a valid option (--seeds N, --from N, --step N, --seed N, --groups N, --verbose)");
         System.exit(2);
     }
 

@@ -150,7 +150,11 @@ final class World {
                 group.servers.stream().map(server -> server.address.toString()).toList();
         String kind = group.kind.name().toLowerCase(Locale.ROOT);
         command(new AdminCommand.RegisterGroup(
-                group.name, new GroupRegistration(group.kind.toString(), kind, addresses), null, "operator", "group move"));
+                group.name,
+                new GroupRegistration(group.kind.toString(), kind, addresses),
+                null,
+                "operator",
+                "group move"));
     }
 
     void start() {

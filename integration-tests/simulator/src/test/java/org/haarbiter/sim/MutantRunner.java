@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
 final class MutantRunner {
     private static final Pattern TOKEN = Pattern.compile("\\w+|\\S");
     private static final Path ROOT = root();
-    private static final Path SEEDS_FILE = ROOT.resolve("integration-tests/simulator/src/test/resources/mutant-seeds.txt");
+    private static final Path SEEDS_FILE =
+            ROOT.resolve("integration-tests/simulator/src/test/resources/mutant-seeds.txt");
     private static final String MASTER = "ha-master/src/main/java/org/haarbiter/master/core/";
     private static final String AGENT = "ha-agent/src/main/java/org/haarbiter/agent/core/";
     private static final String ENGINE = "ha-agent/src/main/java/org/haarbiter/agent/engine/";
@@ -155,7 +156,8 @@ final class MutantRunner {
         synchronized (results) {
             if (!failures.isEmpty()) {
                 int index = failures.firstKey();
-                throw new IllegalStateException("mutant '" + mutants.get(index).description() + "'", failures.get(index));
+                throw new IllegalStateException(
+                        "mutant '" + mutants.get(index).description() + "'", failures.get(index));
             }
             return List.copyOf(results.values());
         }

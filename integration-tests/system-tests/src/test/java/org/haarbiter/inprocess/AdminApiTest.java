@@ -152,7 +152,8 @@ class AdminApiTest {
     @Order(1)
     void curlExamplesReturnDocumentedResponses() throws Exception {
         assumeTrue(
-                Stream.of(System.getenv().getOrDefault("PATH", "").split(":", -1)).anyMatch(dir -> Files.isExecutable(Path.of(dir, "curl"))),
+                Stream.of(System.getenv().getOrDefault("PATH", "").split(":", -1))
+                        .anyMatch(dir -> Files.isExecutable(Path.of(dir, "curl"))),
                 "curl is not installed");
         String page = Files.readString(Path.of("../../docs/reference/api.md"));
         Matcher example = EXAMPLE.matcher(page);
@@ -165,7 +166,9 @@ class AdminApiTest {
                 arbiter.await(script + excerpt, () -> contains(runExample(script), excerpt));
             } else {
                 JsonNode response = runExample(script);
-                assertThat(contains(response, excerpt)).as("%s%s%s", script, excerpt, response).isTrue();
+                assertThat(contains(response, excerpt))
+                        .as("%s%s%s", script, excerpt, response)
+                        .isTrue();
             }
             count++;
         }
@@ -178,9 +181,13 @@ class AdminApiTest {
         builder.environment().put("MASTER", follower().toString());
         builder.environment().put("no_proxy", "*");
         try {
-            Process shell = builder.directory(directory.toFile()).redirectErrorStream(true).start();
+            Process shell = builder.directory(directory.toFile())
+                    .redirectErrorStream(true)
+                    .start();
             String output = new String(shell.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            assertThat(shell.onExit().join().exitValue()).as("%s%s", script, output).isZero();
+            assertThat(shell.onExit().join().exitValue())
+                    .as("%s%s", script, output)
+                    .isZero();
             return JSON.readTree(output);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -200,19 +207,15 @@ class AdminApiTest {
     @Order(2)
     void everyRouteRespondsAsDescribed() throws Exception {
         // These commands fill the optional parts of the views.
-        for (String command : List.of(
-                """
+        for (String command : List.of("""
                 {"command": "set-endpoints", "group": "shop", "reason": "test", "endpoints": {
                   "ttlSeconds": 5, "mode": "all", "minHealthy": 1, "loads": {},
                   "check": {"kind": "tcp", "port": 1, "path": "", "host": "", "expectedStatus": 0, "expectedBody": "",
                     "verifyCertificate": false, "intervalMillis": 5000, "timeoutMillis": 500, "rise": 2, "fall": 2},
-                  "endpoints": {"a": {"address": "127.0.0.1", "site": "", "weight": 1, "order": 0, "capacity": 0}}}}""",
-                """
+                  "endpoints": {"a": {"address": "127.0.0.1", "site": "", "weight": 1, "order": 0, "capacity": 0}}}}""", """
                 {"command": "set-traffic-class", "group": "orders", "reason": "test",
-                  "trafficClass": {"name": "batch", "target": "replicas"}}""",
-                """
-                {"command": "set-policy", "group": "orders", "policy": {"priority": 2}, "reason": "test"}""",
-                """
+                  "trafficClass": {"name": "batch", "target": "replicas"}}""", """
+                {"command": "set-policy", "group": "orders", "policy": {"priority": 2}, "reason": "test"}""", """
                 {"command": "pause", "site": {"name": "here"}, "reason": "test"}""")) {
             assertThat(violations(operation("/v1/commands").node().path("requestBody"), JSON.readTree(command)))
                     .isEmpty();
@@ -281,7 +284,9 @@ class AdminApiTest {
                 "{\"command\": \"evacuate\", \"reason\": \"test\"}",
                 "{\"command\": \"set-endpoints\", \"group\": \"shop\", \"reason\": \"test\", \"endpoints\": {}}")) {
             Operation plans = operation("/v1/plans");
-            assertThat(violations(plans.node().path("requestBody"), JSON.readTree(command))).as(command).isNotEmpty();
+            assertThat(violations(plans.node().path("requestBody"), JSON.readTree(command)))
+                    .as(command)
+                    .isNotEmpty();
             assertDescribed(plans, send("POST", "/v1/plans", ADMIN, command), 400);
         }
     }
@@ -309,7 +314,8 @@ class AdminApiTest {
         assertError("/v1/group/orders", 404, "unknown path /v1/group/orders (GET / lists the routes)");
         assertError("/v1/groups/orders/how", 404, "unknown path /v1/groups/orders/how (GET / lists the routes)");
         assertError("/v1/groups/", 404, "unknown path /v1/groups/ (GET / lists the routes)");
-        assertError("/v1/dns?read=now", 400, "unknown query parameter 'read' (GET /v1/dns accepts group, verify, local)");
+        assertError(
+                "/v1/dns?read=now", 400, "unknown query parameter 'read' (GET /v1/dns accepts group, verify, local)");
         assertError("/v1/dns?verify=yes", 400, "verify must be true or false, got 'yes'");
         assertError("/v1/dns?verify", 400, "a query parameter must be NAME=VALUE, got 'verify'");
         assertError("/v1/log?limit=1001", 400, "limit must be an integer from 1 to 1000, got '1001'");
@@ -321,10 +327,13 @@ class AdminApiTest {
     @Test
     void operationIdsAreUniqueAndReferencesResolve() {
         assertThat(description.path("openapi").asText()).isEqualTo("3.1.0");
-        assertThat(description.findValuesAsText("operationId")).hasSameSizeAs(operations()).doesNotHaveDuplicates();
+        assertThat(description.findValuesAsText("operationId"))
+                .hasSameSizeAs(operations())
+                .doesNotHaveDuplicates();
         assertThat(new TreeSet<>(description.findValuesAsText("$ref")))
                 .isNotEmpty()
-                .allMatch(reference -> description.at(reference.substring(1)).has("type") || description.at(reference.substring(1)).has("oneOf"));
+                .allMatch(reference -> description.at(reference.substring(1)).has("type")
+                        || description.at(reference.substring(1)).has("oneOf"));
     }
 
     private void assertError(String path, int status, String message) throws Exception {
@@ -338,7 +347,9 @@ class AdminApiTest {
         assertThat(response.status()).as("%s", context).isEqualTo(status);
         JsonNode responses = operation.node().path("responses");
         JsonNode described = responses.path(status < 300 || responses.has("" + status) ? "" + status : "default");
-        assertThat(described.isObject()).as("status %d of %s is described", status, operation.template()).isTrue();
+        assertThat(described.isObject())
+                .as("status %d of %s is described", status, operation.template())
+                .isTrue();
         if (!described.has("content")) {
             assertThat(response.text()).isEmpty();
             return;
@@ -360,21 +371,28 @@ class AdminApiTest {
         }
         ObjectNode schema = message.at("/content/application~1json/schema").deepCopy();
         schema.set("components", components);
-        return JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012).getSchema(schema).validate(body);
+        return JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012)
+                .getSchema(schema)
+                .validate(body);
     }
 
     private List<Operation> operations() {
         List<Operation> operations = new ArrayList<>();
         for (Map.Entry<String, JsonNode> path : description.path("paths").properties()) {
-            path.getValue().properties().forEach(method -> operations.add(
-                    new Operation(method.getKey().toUpperCase(Locale.ROOT), path.getKey(), method.getValue())));
+            path.getValue()
+                    .properties()
+                    .forEach(method -> operations.add(
+                            new Operation(method.getKey().toUpperCase(Locale.ROOT), path.getKey(), method.getValue())));
         }
         assertThat(operations).isNotEmpty();
         return operations;
     }
 
     private Operation operation(String template) {
-        return operations().stream().filter(operation -> operation.template().equals(template)).findFirst().orElseThrow();
+        return operations().stream()
+                .filter(operation -> operation.template().equals(template))
+                .findFirst()
+                .orElseThrow();
     }
 
     private HostPort leader() {
@@ -382,7 +400,8 @@ class AdminApiTest {
     }
 
     private HostPort follower() {
-        return arbiter.addresses(arbiter.awaitLeader().equals("m1") ? "m2" : "m1").admin();
+        return arbiter.addresses(arbiter.awaitLeader().equals("m1") ? "m2" : "m1")
+                .admin();
     }
 
     /** Sends a request to the leader, which may proxy it to another master. */
@@ -410,6 +429,7 @@ class AdminApiTest {
     }
 
     private static String sha256(String token) throws Exception {
-        return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
+        return HexFormat.of()
+                .formatHex(MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
     }
 }

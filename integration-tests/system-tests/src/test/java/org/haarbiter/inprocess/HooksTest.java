@@ -112,7 +112,9 @@ class HooksTest {
                         "ORC_FAILED_HOST=" + MemoryArbiter.host(1),
                         "ORC_SUCCESSOR_HOST=" + MemoryArbiter.host(3),
                         "ORC_IS_SUCCESSFUL=true");
-        arbiter.await("all hooks are in the audit log", () -> eventMessages("hook-finished").size() == 4);
+        arbiter.await(
+                "all hooks are in the audit log",
+                () -> eventMessages("hook-finished").size() == 4);
         assertThat(eventMessages("hook-finished").get(3)).contains("succeeded after", "done");
     }
 
@@ -121,7 +123,9 @@ class HooksTest {
         start(new HookSettings(script("before", "echo waiting", "sleep 60"), null, 5_000, true, 0));
         arbiter.server("a").kill();
         arbiter.awaitPrimary("a");
-        arbiter.await("its result in the audit log", () -> !eventMessages("hook-finished").isEmpty());
+        arbiter.await(
+                "its result in the audit log",
+                () -> !eventMessages("hook-finished").isEmpty());
         assertThat(eventMessages("hook-finished").get(0)).contains("timed out after 5000 ms and was killed", "waiting");
         assertThat(recentEvents())
                 .extracting(AuditEvent::kind)
@@ -141,7 +145,9 @@ class HooksTest {
         arbiter.stopMaster(arbiter.awaitLeader());
         arbiter.await("the next leader to run it", () -> lines("runs.txt").size() == 2);
         assertThat(lines("runs.txt")).containsOnly("completed 2");
-        arbiter.await("its result in the audit log", () -> eventMessages("hook-finished").size() == 1);
+        arbiter.await(
+                "its result in the audit log",
+                () -> eventMessages("hook-finished").size() == 1);
     }
 
     private void promote(String member) {

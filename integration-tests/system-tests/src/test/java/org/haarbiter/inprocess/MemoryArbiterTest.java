@@ -128,7 +128,8 @@ class MemoryArbiterTest {
         assertThat(newPrimary).isNotEqualTo("b");
         assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
         arbiter.command(new AdminCommand.Unfence(MemoryArbiter.GROUP, "b", "me@here", "it has a new disk"));
-        arbiter.await("it to replicate again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
+        arbiter.await(
+                "it to replicate again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
     }
 
     private List<String> eventKinds(String master) {

@@ -211,7 +211,8 @@ public final class TestReport {
                 .toList();
         List<String> allErrors = new ArrayList<>(errors);
         if (unexpectedSkips > 0) {
-            allErrors.add("Unexpected skips: " + unexpectedSkips + ". See \"Skipped tests\" in docs/contributing/development.md.");
+            allErrors.add("Unexpected skips: " + unexpectedSkips
+                    + ". See \"Skipped tests\" in docs/contributing/development.md.");
         }
         return section("Slowest classes", slowest)
                 + section("Skipped", skips)

@@ -175,7 +175,8 @@ public final class BindServer implements AutoCloseable {
             } catch (IOException e) {
                 lastError.set(e);
                 if (!process.isAlive()) {
-                    throw new IOException("named at " + address + " exited. Its log ends with:\n" + process.logTail(), e);
+                    throw new IOException(
+                            "named at " + address + " exited. Its log ends with:\n" + process.logTail(), e);
                 }
                 return false;
             }

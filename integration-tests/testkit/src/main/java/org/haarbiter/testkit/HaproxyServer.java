@@ -94,7 +94,8 @@ public final class HaproxyServer implements AutoCloseable {
             return new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8);
         } catch (IOException e) {
             throw new IOException(
-                    "can't query HAProxy '" + command + "' at " + socket() + ". Its log ends with:\n" + process.logTail(),
+                    "can't query HAProxy '" + command + "' at " + socket() + ". Its log ends with:\n"
+                            + process.logTail(),
                     e);
         }
     }

@@ -134,8 +134,8 @@ public final class LoopbackDisk implements AutoCloseable {
                             image.toString()),
                     "");
         } catch (IOException e) {
-            System.err.println("the disk at " + directory + " couldn't be removed: " + e.getMessage()
-                    + ". 'umount -l " + directory + "' removes it.");
+            System.err.println("the disk at " + directory + " couldn't be removed: " + e.getMessage() + ". 'umount -l "
+                    + directory + "' removes it.");
         }
     }
 }

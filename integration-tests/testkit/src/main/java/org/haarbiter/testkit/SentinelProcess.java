@@ -196,8 +196,9 @@ public final class SentinelProcess implements AutoCloseable {
             return mismatch.get() == null || !process.isAlive();
         });
         if (mismatch.get() != null) {
-            throw new IOException(this + (finished ? " exited" : " " + description + " after " + timeout.toMillis() + " ms")
-                    + ": " + mismatch.get() + ". Its log ends with:\n" + process.logTail());
+            throw new IOException(
+                    this + (finished ? " exited" : " " + description + " after " + timeout.toMillis() + " ms") + ": "
+                            + mismatch.get() + ". Its log ends with:\n" + process.logTail());
         }
     }
 

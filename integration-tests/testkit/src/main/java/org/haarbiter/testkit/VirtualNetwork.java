@@ -247,8 +247,8 @@ public final class VirtualNetwork implements AutoCloseable {
     /** Cuts all traffic to and from the host. */
     public void cut(Node host) throws IOException {
         requireNotDelayed(host);
-        applyRules(
-                "add element bridge testkit from { " + host.port + " }\nadd element bridge testkit to { " + host.port + " }\n");
+        applyRules("add element bridge testkit from { " + host.port + " }\nadd element bridge testkit to { " + host.port
+                + " }\n");
     }
 
     /** Drops all that the host sends. The host still receives packets. */
@@ -395,8 +395,8 @@ public final class VirtualNetwork implements AutoCloseable {
         for (Node node : nodes.values()) {
             removeDelay(node);
         }
-        StringBuilder rules =
-                new StringBuilder("flush set bridge testkit from\nflush set bridge testkit to\nflush set bridge testkit pairs\n");
+        StringBuilder rules = new StringBuilder(
+                "flush set bridge testkit from\nflush set bridge testkit to\nflush set bridge testkit pairs\n");
         nodes.values().forEach(node -> appendLine(rules, "flush chain bridge testkit", node.lossChain()));
         applyRules(rules.toString());
     }

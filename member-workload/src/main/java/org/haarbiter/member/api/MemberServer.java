@@ -345,7 +345,8 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(404, "no member " + id);
         }
         if (member.version() < minVersion) {
-            throw new RejectedException(503, "member " + id + " has version " + member.version() + ", below Min-Version: retry");
+            throw new RejectedException(
+                    503, "member " + id + " has version " + member.version() + ", below Min-Version: retry");
         }
         MemberDocument document = MemberDocument.of(member);
         if (System.nanoTime() - startNanos < OutboxRelay.FILL_TIMEOUT_NANOS) {
@@ -419,7 +420,8 @@ public final class MemberServer implements AutoCloseable {
             // Never reveal which member.
             case HELD -> throw new RejectedException(409, account + " belongs to another member, or is being bound");
             case PLATFORM_TAKEN ->
-                throw new RejectedException(409, "member " + member + " already has an account on " + account.platform());
+                throw new RejectedException(
+                        409, "member " + member + " already has an account on " + account.platform());
             case VOID ->
                 throw new RejectedException(409, "this Idempotency-Key was already used (retry with a new one)");
             case NO_MEMBER -> throw new RejectedException(404, "no member " + member);

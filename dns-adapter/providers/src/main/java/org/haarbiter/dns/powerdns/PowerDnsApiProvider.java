@@ -242,7 +242,8 @@ public final class PowerDnsApiProvider implements DnsProvider {
             update.outcome = new PublishOutcome(
                     Result.NEWER_EPOCH,
                     records.epochName() + " holds epoch " + published.epoch() + ", newer than " + records.epoch()
-                            + " of group " + update.desired.group() + ": another leader has published a later switch. Nothing"
+                            + " of group " + update.desired.group()
+                            + ": another leader has published a later switch. Nothing"
                             + " was changed",
                     published.epoch());
         } else if (comparison.state() == VerificationResult.State.MATCHES) {

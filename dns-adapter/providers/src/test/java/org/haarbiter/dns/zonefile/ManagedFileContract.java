@@ -202,10 +202,12 @@ abstract class ManagedFileContract extends DnsProviderContract {
     @Test
     void failedReloadIsReportedAndRetried() throws IOException {
         Path ready = directory.resolve("ready");
-        ZoneFileProvider reloading = provider(file, List.of("sh", "-c", "echo permission denied >&2; test -e " + ready));
+        ZoneFileProvider reloading =
+                provider(file, List.of("sh", "-c", "echo permission denied >&2; test -e " + ready));
         PublishOutcome outcome = reloading.publish(desired(1, "10.0.0.1"), TIMEOUT);
         assertThat(outcome.result()).isEqualTo(Result.UNKNOWN);
-        assertThat(outcome.detail()).contains("was written", "exited with code 1: permission denied", "will be retried");
+        assertThat(outcome.detail())
+                .contains("was written", "exited with code 1: permission denied", "will be retried");
         assertThat(lookup(writeName())).containsExactly("10.0.0.1");
         Files.createFile(ready);
         assertPublishes(reloading, desired(1, "10.0.0.1"));

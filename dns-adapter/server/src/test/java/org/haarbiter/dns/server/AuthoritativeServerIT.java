@@ -135,8 +135,11 @@ class AuthoritativeServerIT {
                 DnsFixtures.freeEndpoint(),
                 PRIMARY,
                 "d3Jvbmcgc2VjcmV0IG9mIGEgc3RyYW5nZXI=")) {
-            DnsFixtures.await("the signature is rejected", () -> server.metrics().badSignatures() > before);
-            DnsFixtures.await("the secondary logs the TSIG error", () -> unauthenticated.log().contains("tsig indicates error"));
+            DnsFixtures.await(
+                    "the signature is rejected", () -> server.metrics().badSignatures() > before);
+            DnsFixtures.await(
+                    "the secondary logs the TSIG error",
+                    () -> unauthenticated.log().contains("tsig indicates error"));
             assertThat(unauthenticated.serial()).isEqualTo(-1);
         }
     }

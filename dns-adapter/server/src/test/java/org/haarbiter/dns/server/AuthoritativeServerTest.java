@@ -81,10 +81,14 @@ class AuthoritativeServerTest {
         assertThat(message.getRcode()).isEqualTo(Rcode.NOERROR);
         assertThat(message.getHeader().getFlag(Flags.AA)).isTrue();
         assertThat(message.getHeader().getFlag(Flags.RA)).isFalse();
-        assertThat(message.getHeader().getFlag(Flags.RD)).as("the RD flag is echoed").isTrue();
+        assertThat(message.getHeader().getFlag(Flags.RD))
+                .as("the RD flag is echoed")
+                .isTrue();
         assertThat(answers(message)).containsExactly("orders-rw.db.test. 1 A 10.0.0.1");
         assertThat(message.getSection(Section.AUTHORITY)).isEmpty();
-        assertThat(message.getOPT()).as("no OPT record in response to a query without EDNS").isNull();
+        assertThat(message.getOPT())
+                .as("no OPT record in response to a query without EDNS")
+                .isNull();
     }
 
     @Test
@@ -250,8 +254,12 @@ class AuthoritativeServerTest {
                 "000100000001000000000001 00 0001 0001 01 61 00 0029 1000 00000000 0000", // OPT not at the root
                 "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 000a 0005 0102030405", // short cookie
                 "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0008 0008 0004 0003 0000", // family 3
-                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 04 00 ff", // bits beyond the prefix
-                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 08 08 0a", // nonzero scope
+                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 04 00 ff", // bits
+                // beyond
+                // the
+                // prefix
+                "000100000001000000000001 00 0001 0001 00 0029 1000 00000000 0009 0008 0005 0001 08 08 0a", // nonzero
+                // scope
                 "000100000001010000000000 00 0001 0001", // missing answer records
                 "000100000001000000000000 00 0029 0001" // query for type OPT
             })
@@ -394,7 +402,9 @@ class AuthoritativeServerTest {
                     Socket slowSender = DnsFixtures.connect(address)) {
                 DnsFixtures.await("both are accepted", () -> dedicated.connections() == 2);
                 try (Socket third = DnsFixtures.connect(address)) {
-                    assertThat(third.getInputStream().read()).as("a connection beyond the limit is closed").isEqualTo(-1);
+                    assertThat(third.getInputStream().read())
+                            .as("a connection beyond the limit is closed")
+                            .isEqualTo(-1);
                 }
                 slowSender.getOutputStream().write(0);
                 assertThat(idle.getInputStream().read()).isEqualTo(-1);

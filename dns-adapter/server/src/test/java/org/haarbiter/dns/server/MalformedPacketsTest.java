@@ -84,7 +84,8 @@ class MalformedPacketsTest {
                 case 5 -> {
                     byte[] other = queries.get(random.nextInt(queries.size()));
                     int bytes = Math.max(0, Math.min(other.length, packet.length) - 12);
-                    System.arraycopy(other, 12, packet, packet.length - bytes, bytes); // splice in the tail of another query
+                    System.arraycopy(
+                            other, 12, packet, packet.length - bytes, bytes); // splice in the tail of another query
                 }
                 default -> {
                     if (packet.length > 12) {

@@ -170,7 +170,9 @@ class TransferTest {
         assertThat(incrementalTransfer(104).isCurrent())
                 .as("a client with a newer serial is up to date")
                 .isTrue();
-        assertThat(incrementalTransfer(7).isAXFR()).as("a serial that left the journal gets a full transfer").isTrue();
+        assertThat(incrementalTransfer(7).isAXFR())
+                .as("a serial that left the journal gets a full transfer")
+                .isTrue();
     }
 
     @Test

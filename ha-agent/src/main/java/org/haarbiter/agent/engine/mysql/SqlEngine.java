@@ -259,7 +259,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             return observer.toObservation(
                     server,
                     commands.tryRun(
-                            "SET @was_writable = NOT @@global.read_only;" + readOnlySql() + ";" + observer.fullProbeSql(),
+                            "SET @was_writable = NOT @@global.read_only;" + readOnlySql() + ";"
+                                    + observer.fullProbeSql(),
                             deadline),
                     2);
         } catch (MysqlException e) {

@@ -166,8 +166,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
 
     private static ProbeException atConnectionLimit(String error) {
         return ProbeException.loginRejected(
-                ServerState.REJECTING,
-                "even the agent cannot connect (" + error + "): raise maxclients");
+                ServerState.REJECTING, "even the agent cannot connect (" + error + "): raise maxclients");
     }
 
     private void login(RedisConnection connection, long deadlineNanos) throws ProbeException {
@@ -501,9 +500,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             }
             case REJECTED ->
                 e.hasCode("BUSY")
-                        ? ProbeException.rejected(
-                                ServerState.REJECTING,
-                                "it is busy with a script (" + message + ")")
+                        ? ProbeException.rejected(ServerState.REJECTING, "it is busy with a script (" + message + ")")
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,
                                 message.contains("ERR syntax error")

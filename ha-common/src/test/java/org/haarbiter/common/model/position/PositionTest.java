@@ -173,7 +173,9 @@ class PositionTest {
     void detectsReusedSequenceNumberFromOlderGtids() {
         Position original = PositionKind.MARIADB_GTID.parse("0-1-363,0-2-362");
         Position rewritten = PositionKind.MARIADB_GTID.parse("0-1-387,0-2-360");
-        assertThat(rewritten.covers(original)).as("comparing only the latest sequence number").isTrue();
+        assertThat(rewritten.covers(original))
+                .as("comparing only the latest sequence number")
+                .isTrue();
         assertThat(original.conflictsWith(rewritten)).hasToString("0-2-362");
         assertThat(original.conflictsWith(PositionKind.MARIADB_GTID.parse("0-1-387"))
                         .isEmpty())

@@ -220,9 +220,7 @@ public final class CommandValidator {
                                 snapshot.timestampMillis())),
                         "group '" + name + "' will be adopted, " + policy.describe(kind) + ", once the agents of "
                                 + RegisteredGroup.describe(members) + " report"
-                                + (snapshot.registered() == null
-                                        ? ""
-                                        : " (replaces the earlier registration)"));
+                                + (snapshot.registered() == null ? "" : " (replaces the earlier registration)"));
     }
 
     static CommandOutcome delete(GroupSnapshot snapshot, AdminCommand command) {

@@ -73,11 +73,7 @@ final class MoveCommands {
             return CommandOutcome.rejected(block.message());
         }
         return ownerChanged(
-                snapshot,
-                "",
-                newestEpoch(snapshot),
-                command,
-                "is taken over from cluster " + snapshot.ownerCluster());
+                snapshot, "", newestEpoch(snapshot), command, "is taken over from cluster " + snapshot.ownerCluster());
     }
 
     /**

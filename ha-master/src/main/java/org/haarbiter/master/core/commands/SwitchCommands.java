@@ -215,8 +215,7 @@ final class SwitchCommands {
             return CommandOutcome.rejected(unsupported.message());
         }
         String staleReason = AdoptionRule.staleReason(snapshot, target);
-        boolean hasStamps =
-                EpochReports.newest(snapshot.epochs().stamps()).epoch() > 0;
+        boolean hasStamps = EpochReports.newest(snapshot.epochs().stamps()).epoch() > 0;
         String otherWriter = hasStamps ? LogRecovery.otherWriter(snapshot, target) : null;
         if (otherWriter != null) {
             return CommandOutcome.rejected(

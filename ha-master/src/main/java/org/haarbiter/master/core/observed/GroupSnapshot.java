@@ -151,8 +151,7 @@ public record GroupSnapshot(
     /** The registered addresses for which no agent currently reports; empty if the group is not registered. */
     public SortedSet<HostPort> pendingMembers() {
         RegisteredGroup registered = registered();
-        TreeSet<HostPort> pendingMembers = new TreeSet<>(
-                registered == null ? List.of() : registered.members());
+        TreeSet<HostPort> pendingMembers = new TreeSet<>(registered == null ? List.of() : registered.members());
         for (ReceivedReport lastReport : reports.values()) {
             if (isFresh(lastReport.report().member())) {
                 pendingMembers.remove(lastReport.report().address());
@@ -197,8 +196,7 @@ public record GroupSnapshot(
      */
     public long heartbeatTimeoutNanos(String member) {
         long defaultNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
-        return Math.max(
-                defaultNanos, 2 * Math.min(defaultNanos, maxGapNanos.getOrDefault(member, 0L)));
+        return Math.max(defaultNanos, 2 * Math.min(defaultNanos, maxGapNanos.getOrDefault(member, 0L)));
     }
 
     public long nanosSinceHeartbeat(String member) {

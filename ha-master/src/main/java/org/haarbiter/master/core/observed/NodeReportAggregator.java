@@ -101,7 +101,8 @@ public final class NodeReportAggregator {
         boolean electedAlive =
                 electedState != null && electedState.state() != ServerState.DEAD && electedState.elected();
         return report.state() == ServerState.HUNG && !electedAlive
-                ? clusterReport(base, report, ServerState.HUNG, "on node " + node.name() + ", " + report.detail(), cutoffNanos)
+                ? clusterReport(
+                        base, report, ServerState.HUNG, "on node " + node.name() + ", " + report.detail(), cutoffNanos)
                 : null;
     }
 

@@ -199,8 +199,7 @@ public final class AdoptionRule {
     }
 
     private static Remedy namePrimaryRemedy(GroupSnapshot snapshot) {
-        String primary =
-                EpochReports.newest(snapshot.epochs().stamps()).primary();
+        String primary = EpochReports.newest(snapshot.epochs().stamps()).primary();
         if (primary.isEmpty()) {
             return Remedy.manualAdoption(snapshot, "", "To name the primary");
         }

@@ -112,7 +112,8 @@ public final class CandidateSelector {
         if (!unsealed.isEmpty() && snapshot.phaseNanos() < Timeouts.nanos(waitMillis)) {
             return new Block("waiting for " + String.join(", ", unsealed) + " to be sealed");
         }
-        return selectAmongSealed(snapshot, sealing, sealed, requiresOtherPrimary(snapshot, sealing, !unsealed.isEmpty()));
+        return selectAmongSealed(
+                snapshot, sealing, sealed, requiresOtherPrimary(snapshot, sealing, !unsealed.isEmpty()));
     }
 
     /**
@@ -171,7 +172,8 @@ public final class CandidateSelector {
                     sealed,
                     "data loss accepted by an operator; " + fenceProof + describeLoss(snapshot, requested));
         }
-        Selection selection = new Selection(sealing, sealed, candidates, oldPrimary, returnedMember, requiresOtherPrimary);
+        Selection selection =
+                new Selection(sealing, sealed, candidates, oldPrimary, returnedMember, requiresOtherPrimary);
         if (group.isLosslessByAcks() && !sealing.acceptDataLoss()) {
             return selectByAcks(snapshot, selection, fenceProof);
         }
@@ -268,7 +270,8 @@ public final class CandidateSelector {
             return select(
                     snapshot, returnedMember, returnedMember.received(), sealed, RETURNED_PROOF + "; " + fenceProof);
         }
-        Verdict recovery = selection.requiresOtherPrimary() ? null : FullRestartRecovery.check(snapshot, sealing, sealed);
+        Verdict recovery =
+                selection.requiresOtherPrimary() ? null : FullRestartRecovery.check(snapshot, sealing, sealed);
         if (recovery != null) {
             return recovery;
         }

@@ -17,8 +17,7 @@ final class FailoverInitiator {
     static @Nullable String failureReason(GroupSnapshot snapshot) {
         String primary = snapshot.adopted().primary();
         ReceivedReport lastReport = snapshot.reportOf(primary);
-        if (snapshot.isUnreachable(primary)
-                && !snapshot.activeClusters().contains(primary)) {
+        if (snapshot.isUnreachable(primary) && !snapshot.activeClusters().contains(primary)) {
             return "no heartbeat for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms";
         }
         if (lastReport == null) {

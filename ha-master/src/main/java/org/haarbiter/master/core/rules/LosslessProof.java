@@ -317,8 +317,8 @@ final class LosslessProof {
         Position minPosition = group.parsedMinPosition();
         Position newest = snapshot.positions().newest();
         List<ReceivedReport> onCurrentHistory = sealed.stream()
-                .filter(r ->
-                        shareHistory(minPosition, r.received()) || (newest != null && shareHistory(newest, r.received())))
+                .filter(r -> shareHistory(minPosition, r.received())
+                        || (newest != null && shareHistory(newest, r.received())))
                 .toList();
         return onCurrentHistory.isEmpty() ? sealed : onCurrentHistory;
     }

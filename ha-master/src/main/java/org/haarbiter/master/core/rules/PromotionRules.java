@@ -48,11 +48,8 @@ final class PromotionRules {
         if (unleasedWriter != null) {
             return new Block(unleasedWriter);
         }
-        if (failureReason != null
-                && snapshot.suspectedPartition() != null
-                && snapshot.isUnreachable(group.primary())) {
-            return new Block("candidate " + group.primary() + " is unreachable; but "
-                    + snapshot.suspectedPartition());
+        if (failureReason != null && snapshot.suspectedPartition() != null && snapshot.isUnreachable(group.primary())) {
+            return new Block("candidate " + group.primary() + " is unreachable; but " + snapshot.suspectedPartition());
         }
         return failureReason == null
                 ? StalledPromotion.check(snapshot)

@@ -170,7 +170,8 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         if (primaryWritable && !lastReport.isReplicating() && !snapshot.replicasAttaching()) {
             return lastReport.report().receiving()
                     ? name + ": its applier is stopped"
-                    : name + ": it is not receiving data from " + snapshot.adopted().primary();
+                    : name + ": it is not receiving data from "
+                            + snapshot.adopted().primary();
         }
         Group group = snapshot.adopted();
         if (isolated && !lastReport.received().covers(group.parsedMinPosition())) {

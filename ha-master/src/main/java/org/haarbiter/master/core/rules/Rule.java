@@ -74,7 +74,9 @@ public enum Rule {
     SWITCH_SCHEDULED(
             "A scheduled switchover starts at its scheduled time, and is cancelled if it cannot start within ten minutes.",
             SwitchoverInitiator::checkScheduled),
-    DECREASE_ACKS("Before commits may wait for fewer acknowledgements, the log records the change.", SemiSyncRules::checkDecrease),
+    DECREASE_ACKS(
+            "Before commits may wait for fewer acknowledgements, the log records the change.",
+            SemiSyncRules::checkDecrease),
     SYNC_REPLICAS_LOST(
             "When too few sync replicas are left, the required acks are lowered; to zero only if the group's policy allows it.",
             SemiSyncRules::check),

@@ -318,7 +318,13 @@ public final class MemberEntries {
      */
     @LogEntry.Kind("member-removed")
     public record MemberRemoved(
-            String group, long epoch, String member, String minPosition, String actor, String reason, long timestampMillis)
+            String group,
+            long epoch,
+            String member,
+            String minPosition,
+            String actor,
+            String reason,
+            long timestampMillis)
             implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {

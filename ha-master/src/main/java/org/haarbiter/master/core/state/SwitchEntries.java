@@ -362,7 +362,11 @@ public final class SwitchEntries {
             String minPosition = current.committedPart(current.positionKind().parse(targetPosition))
                     .toString();
             next = next.withPrimary(
-                            candidate, instance, current.requiredAcks(), minPosition, new Phase.Promoting(targetPosition))
+                            candidate,
+                            instance,
+                            current.requiredAcks(),
+                            minPosition,
+                            new Phase.Promoting(targetPosition))
                     .withWriterHistory(current.history().writerHistory().withCandidate(writerId, diverged));
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.

@@ -507,7 +507,9 @@ abstract class EngineContract<S extends DatabaseServer> {
             long fencedAt = System.nanoTime();
             printDuration("fence under load", start, fencedAt);
             writers.awaitStopped();
-            assertThat(writers.lastSentNanos()).as("send time of the last acknowledged write").isLessThan(fencedAt);
+            assertThat(writers.lastSentNanos())
+                    .as("send time of the last acknowledged write")
+                    .isLessThan(fencedAt);
             assertThat(primary.probe().writable()).isFalse();
             assertThatThrownBy(() -> primary.write(2_000_000)).isInstanceOf(ClientException.class);
         }
@@ -666,7 +668,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         assertThat(drained.writable()).isFalse();
         String target = drained.received();
         assertThat(target).isEqualTo(first.probe().received());
-        second.await("having all transactions", o -> position(second, o.received()).covers(position(second, target)));
+        second.await(
+                "having all transactions", o -> position(second, o.received()).covers(position(second, target)));
         assertThat(second.probe().receiving()).isTrue();
         assertThatThrownBy(() -> second.engine.promote(
                         new PromoteRequest(2, target, requiredAcks()), () -> false, EngineNode.TIMEOUT))

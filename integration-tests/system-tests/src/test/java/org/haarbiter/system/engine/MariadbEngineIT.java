@@ -317,7 +317,8 @@ class MariadbEngineIT extends SqlContract {
                 CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
         primary.await("a commit that waits", obs -> obs.waitingMillis() > 0);
         primary.await(
-                "the dump thread's exit", obs -> query(primary, stuckThreadsQuery).equals("0"));
+                "the dump thread's exit",
+                obs -> query(primary, stuckThreadsQuery).equals("0"));
         primary.await("no sync replica connected", obs -> obs.syncReplicas() == 0);
         assertThat(write).as("the agent has acknowledged nothing").isNotDone();
 

@@ -142,7 +142,8 @@ class MysqlEngineIT extends SqlContract {
                 "SET GLOBAL super_read_only=1");
         applyRemedy(
                 replica.server, awaitBlocker(replica, ProblemCode.SEMI_SYNC_PLUGIN_MISSING, "rpl_semi_sync_source"));
-        replica.await("no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await(
+                "no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
         primary.server.kill9();
         replica.engine.seal(EngineNode.TIMEOUT);
         replica.engine.promote(new PromoteRequest(2, replica.probe().received(), 1), () -> true, EngineNode.TIMEOUT);

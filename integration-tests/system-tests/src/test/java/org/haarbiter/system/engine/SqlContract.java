@@ -373,7 +373,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         for (Misconfiguration misconfig : misconfigurations()) {
             replica.server.executeAsRoot(misconfig.revertSql().toArray(new String[0]));
         }
-        replica.await("no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await(
+                "no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
 
         executeWithoutBinlog(replica.server, "INSERT INTO app.writes VALUES (901)");
         // After this many replication restarts, MariaDB may need the agent's workaround, which runs only during probes.
@@ -387,7 +388,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .hasSizeLessThanOrEqualTo(MAX_PROBLEM_LENGTH);
         executeWithoutBinlog(replica.server, "DELETE FROM app.writes WHERE id=901");
         replica.server.executeAsRoot(startApplierSql());
-        replica.await("no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
+        replica.await(
+                "no promotion blocker", obs -> obs.eligibility().blockers().isEmpty());
 
         // On the current primary this is a problem, not a promotion blocker.
         primary.server.executeAsRoot("SET GLOBAL binlog_format=STATEMENT");
@@ -642,8 +644,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             FollowRequest request = new FollowRequest(candidate.server.address(), true);
             Polling.await("the replica is repointed", EngineNode.TIMEOUT)
                     .ignoreExceptionsInstanceOf(EngineException.class)
-                    .untilAsserted(
-                            () -> replica.engine.follow(request, Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS)));
+                    .untilAsserted(() ->
+                            replica.engine.follow(request, Duration.ofMillis(AgentLoop.Timing.MIN_COMMAND_MILLIS)));
             assertThat(CompletableFuture.runAsync(() -> writeWithRetries(candidate, 3)))
                     .succeedsWithin(EngineNode.TIMEOUT);
         }

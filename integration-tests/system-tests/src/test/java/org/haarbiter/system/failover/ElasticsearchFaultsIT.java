@@ -127,8 +127,9 @@ class ElasticsearchFaultsIT {
         ElasticsearchNode node =
                 cluster.nodes().stream().filter(n -> n != elected).findFirst().orElseThrow();
         String message = "Node " + node.name() + " is " + state;
-        try (WriteWorkload load =
-                WriteWorkload.start(testCluster.dns().writeTarget(), behaviour(testCluster, testCluster.topology().clientHost("south")))) {
+        try (WriteWorkload load = WriteWorkload.start(
+                testCluster.dns().writeTarget(),
+                behaviour(testCluster, testCluster.topology().clientHost("south")))) {
             load.awaitAcknowledged(3 * WRITES, TIMEOUT);
             long faultedAt = System.nanoTime();
             injectFault.apply(node);
@@ -155,7 +156,9 @@ class ElasticsearchFaultsIT {
                     writesMillis,
                     load.history().between(faultedAt, System.nanoTime()).maxGapMillis());
             assertThat(currentGroup(testCluster).epoch()).as("no switch").isEqualTo(epoch);
-            assertThat(load.findLostWrites(cluster)).as("acknowledged writes lost").isEmpty();
+            assertThat(load.findLostWrites(cluster))
+                    .as("acknowledged writes lost")
+                    .isEmpty();
         }
         logProgress("a node was " + state);
     }
@@ -174,8 +177,9 @@ class ElasticsearchFaultsIT {
 
     private void verifyFullDiskIsReported(TestCluster testCluster, ElasticsearchCluster cluster) throws IOException {
         long epoch = currentGroup(testCluster).epoch();
-        WriteWorkload load =
-                WriteWorkload.start(testCluster.dns().writeTarget(), behaviour(testCluster, testCluster.topology().clientHost("south")));
+        WriteWorkload load = WriteWorkload.start(
+                testCluster.dns().writeTarget(),
+                behaviour(testCluster, testCluster.topology().clientHost("south")));
         try (load) {
             load.awaitAcknowledged(3 * WRITES, TIMEOUT);
             request(cluster, "PUT", "/_cluster/settings", EXCEEDED_WATERMARKS);
@@ -224,8 +228,9 @@ class ElasticsearchFaultsIT {
     private ElasticsearchCluster verifyFailover(TestCluster cluster, String description, Step injectFault, Step heal)
             throws IOException {
         ElasticsearchCluster oldPrimary = (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
-        WriteWorkload load =
-                WriteWorkload.start(cluster.servers().anyMemberTarget(), behaviour(cluster, cluster.topology().clientHost("south")));
+        WriteWorkload load = WriteWorkload.start(
+                cluster.servers().anyMemberTarget(),
+                behaviour(cluster, cluster.topology().clientHost("south")));
         try (load) {
             load.awaitAcknowledged(3 * WRITES, TIMEOUT);
             long faultedAt = System.nanoTime();
@@ -249,12 +254,15 @@ class ElasticsearchFaultsIT {
         String site = testCluster.servers().siteOf(cluster);
         String otherSite = site.equals("north") ? "south" : "north";
         List<VirtualNetwork.Node> siteNodes = testCluster.topology().siteHosts(site);
-        List<VirtualNetwork.Node> otherNodes = new ArrayList<>(testCluster.topology().siteHosts(otherSite));
+        List<VirtualNetwork.Node> otherNodes =
+                new ArrayList<>(testCluster.topology().siteHosts(otherSite));
         otherNodes.addAll(testCluster.topology().siteHosts("west"));
-        WriteWorkload outside =
-                WriteWorkload.start(testCluster.dns().writeTarget(), behaviour(testCluster, testCluster.topology().clientHost(otherSite)));
+        WriteWorkload outside = WriteWorkload.start(
+                testCluster.dns().writeTarget(),
+                behaviour(testCluster, testCluster.topology().clientHost(otherSite)));
         WriteWorkload inside = WriteWorkload.start(
-                testCluster.servers().anyMemberTarget(), behaviour(testCluster, testCluster.topology().clientHost(site)));
+                testCluster.servers().anyMemberTarget(),
+                behaviour(testCluster, testCluster.topology().clientHost(site)));
         try (outside;
                 inside) {
             outside.awaitAcknowledged(3 * WRITES, TIMEOUT);
@@ -290,10 +298,10 @@ class ElasticsearchFaultsIT {
         Set<Long> present = new HashSet<>(cluster.servers().dataClient().storedIds(newPrimary, 0));
         HistoryChecker.CheckResult result = HistoryChecker.check(
                 List.of(oldPrimary.address(), newPrimary.address()), acks, List.of(), List.of(), present, true);
-        assertThat(result.lost()).as("%s: acknowledged writes lost", description).isEmpty();
-        assertThat(result.splitBrainWrites())
-                .as("%s: split brain", description)
+        assertThat(result.lost())
+                .as("%s: acknowledged writes lost", description)
                 .isEmpty();
+        assertThat(result.splitBrainWrites()).as("%s: split brain", description).isEmpty();
         assertThat(cluster.api().switches(TestCluster.GROUP).get(0).safety().proof())
                 .contains("lossless");
         logProgress(description + ": no lost writes and no split brain");

@@ -192,7 +192,9 @@ class ElasticsearchIT {
                                                     .contains(elected.http().host())));
             elected.restart();
             awaitAddresses(testCluster, TestCluster.GROUP + "-rw", cluster.name());
-            assertThat(load.findLostWrites(cluster)).as("acknowledged writes lost").isEmpty();
+            assertThat(load.findLostWrites(cluster))
+                    .as("acknowledged writes lost")
+                    .isEmpty();
         }
     }
 

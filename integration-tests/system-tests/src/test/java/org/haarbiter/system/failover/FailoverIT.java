@@ -44,10 +44,12 @@ class FailoverIT {
         Path workDir = workDirectory();
         try (TestCluster cluster = TestCluster.open(
                 TestClusterSpec.of(TestClusterSpec.Engine.MYSQL, workDir, false).withProfile(DEFAULT_PROFILE))) {
-            FailoverRun.Result switchover = replacePrimary(cluster, Fault.SWITCHOVER, cluster.servers().dataClient(), 1);
+            FailoverRun.Result switchover =
+                    replacePrimary(cluster, Fault.SWITCHOVER, cluster.servers().dataClient(), 1);
             assertThat(recordedSwitch(cluster, switchover).kind()).isEqualTo("switchover");
             verifyLosslessFailover(
-                    cluster, replacePrimary(cluster, Fault.KILL, cluster.servers().dataClient(), FailoverRun.IDS_PER_RUN));
+                    cluster,
+                    replacePrimary(cluster, Fault.KILL, cluster.servers().dataClient(), FailoverRun.IDS_PER_RUN));
         }
         WorkDirectories.delete(workDir);
     }
@@ -79,8 +81,9 @@ class FailoverIT {
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
                         .withNodes(1))) {
-            SwitchView switchView =
-                    recordedSwitch(cluster, replacePrimary(cluster, Fault.KILL, cluster.servers().dataClient(), 1));
+            SwitchView switchView = recordedSwitch(
+                    cluster,
+                    replacePrimary(cluster, Fault.KILL, cluster.servers().dataClient(), 1));
             assertThat(switchView.kind()).isEqualTo("failover");
             assertThat(switchView.safety().proof()).contains("lossless");
         }
@@ -98,7 +101,8 @@ class FailoverIT {
         Path workDir = workDirectory();
         try (TestCluster cluster = TestCluster.open(
                 TestClusterSpec.of(engine, workDir, separateHosts).withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
-            verifyLosslessFailover(cluster, replacePrimary(cluster, fault, cluster.servers().dataClient(), 1));
+            verifyLosslessFailover(
+                    cluster, replacePrimary(cluster, fault, cluster.servers().dataClient(), 1));
         }
         WorkDirectories.delete(workDir);
     }
@@ -171,8 +175,9 @@ class FailoverIT {
         assertThat(switchView.safety().targetPosition()).isNotEmpty();
         assertThat(switchView.phasesMillis())
                 .containsKeys("start_committed", "sealed", "candidate_committed", "promoted", "dns");
-        cluster.masters().awaitAudited(
-                "m1", TIMEOUT, "switch-started", "candidate-selected", "switch-completed", "dns-published");
+        cluster.masters()
+                .awaitAudited(
+                        "m1", TIMEOUT, "switch-started", "candidate-selected", "switch-completed", "dns-published");
     }
 
     /** The old primary was killed or fenced, so no later report may show it as writable. */

@@ -265,8 +265,8 @@ class ImportSentinelIT {
                 .filter(server -> before.primary().equals(memberName(server.address())))
                 .findFirst()
                 .orElseThrow();
-        try (SentinelClient client =
-                ((SentinelClient.Factory) SentinelClient::jedis).openWithRetries(cluster.masters().sentinelAddresses(), CACHE)) {
+        try (SentinelClient client = ((SentinelClient.Factory) SentinelClient::jedis)
+                .openWithRetries(cluster.masters().sentinelAddresses(), CACHE)) {
             client.write("before");
             primary.kill9();
             long killedAt = System.nanoTime();

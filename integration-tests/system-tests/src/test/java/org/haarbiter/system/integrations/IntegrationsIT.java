@@ -138,7 +138,8 @@ class IntegrationsIT {
                 .as("writes through HAProxy that were lost")
                 .isEmpty();
         assertThat(polls.get()).as("polls of HAProxy's write backend").isGreaterThan(20);
-        awaitOnAllServers(cluster, cluster.dns().writeName(), "A", primary.address().host());
+        awaitOnAllServers(
+                cluster, cluster.dns().writeName(), "A", primary.address().host());
         prometheus.awaitAlert("/chat", "ArbiterGroupSwitched");
     }
 
@@ -167,14 +168,15 @@ class IntegrationsIT {
     @Order(1)
     void readersAreSentToNearestSite() {
         await("the read name to resolve to the southern replica, or to all replicas if there is none", () -> {
-            List<String> defaultAnswer = sorted(DnsQuery.query(cluster.dns().server().address(), cluster.dns().readName(), "A"));
+            List<String> defaultAnswer = sorted(DnsQuery.query(
+                    cluster.dns().server().address(), cluster.dns().readName(), "A"));
             List<String> south = cluster.servers().group().servers().stream()
                     .filter(server -> cluster.servers().siteOf(server).equals("south"))
                     .map(server -> server.address().host())
                     .filter(defaultAnswer::contains)
                     .toList();
-            List<String> localAnswer =
-                    sorted(DnsQuery.query(cluster.dns().embeddedServers().get(0), cluster.dns().readName(), "A"));
+            List<String> localAnswer = sorted(DnsQuery.query(
+                    cluster.dns().embeddedServers().get(0), cluster.dns().readName(), "A"));
             return defaultAnswer.size() == MEMBERS - 1 && localAnswer.equals(south.isEmpty() ? defaultAnswer : south);
         });
         awaitNoDifference(cluster);

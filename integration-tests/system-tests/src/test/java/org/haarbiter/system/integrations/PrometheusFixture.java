@@ -112,10 +112,14 @@ final class PrometheusFixture implements AutoCloseable {
             Path workDir, TestCluster cluster, HostPort address, HostPort alertmanager) throws IOException {
         Path directory = Files.createDirectories(workDir.resolve("prometheus"));
         Files.copy(CONF.resolve("rules.yml"), directory.resolve("rules.yml"));
-        List<HostPort> masters =
-                cluster.masters().names().stream().map(cluster.masters()::adminAddress).toList();
+        List<HostPort> masters = cluster.masters().names().stream()
+                .map(cluster.masters()::adminAddress)
+                .toList();
         List<HostPort> agents = new ArrayList<>();
-        cluster.servers().sqlGroup().servers().forEach(server -> agents.add(cluster.agents().metricsAddress(server)));
+        cluster.servers()
+                .sqlGroup()
+                .servers()
+                .forEach(server -> agents.add(cluster.agents().metricsAddress(server)));
         String settings = Files.readString(CONF.resolve("prometheus.yml"))
                 .replace("interval: 5s", "interval: 1s")
                 .replace("[\"10.0.0.30:9093\"]", yamlList(List.of(alertmanager)))

@@ -210,7 +210,8 @@ class SentinelClientsIT {
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             cluster.recover(TIMEOUT);
-            try (SwitchSubscribers subscribers = new SwitchSubscribers(cluster.masters().sentinelAddresses())) {
+            try (SwitchSubscribers subscribers =
+                    new SwitchSubscribers(cluster.masters().sentinelAddresses())) {
                 subscribers.awaitSubscribed();
                 for (Map.Entry<String, SentinelClient.Factory> entry : factories.entrySet()) {
                     // These libraries start slowly, and some require every server to be up.
@@ -219,7 +220,9 @@ class SentinelClientsIT {
                             entry.getKey(),
                             new Application(
                                     entry.getKey(),
-                                    entry.getValue().openWithRetries(cluster.masters().sentinelAddresses(), TestCluster.GROUP)));
+                                    entry.getValue()
+                                            .openWithRetries(
+                                                    cluster.masters().sentinelAddresses(), TestCluster.GROUP)));
                 }
                 awaitAll(applications, System.nanoTime());
                 applications.values().forEach(Application::takeMaxGapMillis);
@@ -268,6 +271,10 @@ class SentinelClientsIT {
 
     private static void printGaps(String description, Map<String, Application> applications) {
         applications.forEach((name, application) -> System.out.printf(
-                Locale.ROOT, "%s: %s had a write outage of %.0f ms%n", description, name, application.takeMaxGapMillis()));
+                Locale.ROOT,
+                "%s: %s had a write outage of %.0f ms%n",
+                description,
+                name,
+                application.takeMaxGapMillis()));
     }
 }

@@ -142,7 +142,9 @@ class BadInputIT {
     private static void verifyHungDnsDoesNotDelayPromotion(TestCluster cluster) throws Exception {
         SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
         WriteWorkload load = WriteWorkload.start(
-                cluster.servers().anyMemberTarget(), WriteWorkload.Config.of(4, 100).withWarmServers(cluster.servers().addresses()));
+                cluster.servers().anyMemberTarget(),
+                WriteWorkload.Config.of(4, 100)
+                        .withWarmServers(cluster.servers().addresses()));
         WriteHistory.Outage outage;
         try (load) {
             load.awaitAcknowledged(100, TIMEOUT);

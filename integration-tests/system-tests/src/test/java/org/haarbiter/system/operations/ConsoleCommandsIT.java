@@ -236,7 +236,8 @@ class ConsoleCommandsIT {
         browser.await(".chart", "now");
         browser.await("[aria-label=Guarantees]", "Primary fails\tyes\tnothing");
         browser.assertUsable("a group");
-        assertThat(browser.run("return document.querySelector('a.external').href")).isEqualTo("https://wiki.test/orders");
+        assertThat(browser.run("return document.querySelector('a.external').href"))
+                .isEqualTo("https://wiki.test/orders");
         runCommand("pause", "");
         runCommand("resume", "");
         runCommand("switchover", "", "at", "");

@@ -145,17 +145,14 @@ class ConsoleIT {
     private static void verifyFormats(Browser browser) {
         assertThat(browser.run("""
         return import('/console/format.js').then(({duration}) =>
-          [null, 999, 1_000, 1_540, 59_990, 125_000, 3_599_900, 12_000_000, 349_200_000].map(duration).join('|'))"""))
-                .isEqualTo("\u2013|999 ms|1 s|1.5 s|1 min|2 min 5 s|1 h|3 h 20 min|4 d 1 h");
+          [null, 999, 1_000, 1_540, 59_990, 125_000, 3_599_900, 12_000_000, 349_200_000].map(duration).join('|'))""")).isEqualTo("\u2013|999 ms|1 s|1.5 s|1 min|2 min 5 s|1 h|3 h 20 min|4 d 1 h");
         assertThat(browser.run("""
         return Promise.all([import('/console/charts.js'), import('/console/lit-html.js')]).then(([{chart}, {render}]) => {
           const samples = [0, 10, 20, 30, 50].map(second => ({timestampMillis: second * 1_000, lagMillis: second === 20 ? null : 5}));
           const element = document.createElement('div');
           render(chart('Lag', {fromMillis: 0, toMillis: 3_600_000, stepMillis: 10_000, samples}, 'lagMillis'), element);
           return element.querySelector('.series').getAttribute('d').split('M').length - 1;
-        })"""))
-                .as("the segments of a chart with two gaps")
-                .isEqualTo(3L);
+        })""")).as("the segments of a chart with two gaps").isEqualTo(3L);
     }
 
     /** One column of a table, for the rows that start with the prefix. */

@@ -88,7 +88,9 @@ class MultiClusterIT {
 
             try (WriteWorkload load = WriteWorkload.start(
                     cluster.dns().writeTarget(),
-                    WriteWorkload.Config.of(2, WRITES).withLongTimeouts().withWarmServers(cluster.servers().addresses()))) {
+                    WriteWorkload.Config.of(2, WRITES)
+                            .withLongTimeouts()
+                            .withWarmServers(cluster.servers().addresses()))) {
                 // An agent that enabled writes less than a lease ago would fence its server before reloading.
                 load.awaitAcknowledged(LEASE_SECONDS * WRITES, TIMEOUT);
                 Map<String, Long> failures = Map.copyOf(load.failures());
@@ -208,11 +210,12 @@ class MultiClusterIT {
                 Files.readString(workDir.resolve("m1").resolve("ha-master.yaml"))
                                 .replace("cluster-id: staging", "cluster-id: east")
                                 .replaceAll("(:17[1237])01", "$151")
-                        + "console: {clusters: {west: {masters: [\"" + cluster.masters().adminAddress("m1") + "\"]}}}\n");
+                        + "console: {clusters: {west: {masters: [\""
+                        + cluster.masters().adminAddress("m1") + "\"]}}}\n");
         Files.writeString(
                 Files.createDirectories(workDir.resolve(".config/ha-arbiter")).resolve("hactl.yaml"),
-                "clusters:\n  west: {masters: [\"" + cluster.masters().adminAddress("m1") + "\"]}\n  east: {masters: [\""
-                        + EAST_ADMIN + "\"]}\n");
+                "clusters:\n  west: {masters: [\"" + cluster.masters().adminAddress("m1")
+                        + "\"]}\n  east: {masters: [\"" + EAST_ADMIN + "\"]}\n");
         ChildProcess master = new ChildProcess(
                 "east",
                 Host.local(),

@@ -204,7 +204,8 @@ class OperationsIT {
         Path planFile = workDir.resolve("plan.yaml");
         Files.writeString(planFile, hactlOk(cluster, "plan", GROUP, "-o", "yaml"));
         String before = recover(cluster).primary();
-        assertThat(hactlOk(cluster, "switchover", "--plan", planFile.toString(), REASON)).contains("is writable at epoch");
+        assertThat(hactlOk(cluster, "switchover", "--plan", planFile.toString(), REASON))
+                .contains("is writable at epoch");
         assertThat(recover(cluster).primary()).isNotEqualTo(before);
         assertRejected(cluster, "the plan was made at epoch", "switchover", "--plan", planFile.toString(), REASON);
     }
@@ -353,7 +354,8 @@ class OperationsIT {
         backgroundLoad.close();
         DatabaseServer last = cluster.awaitPrimary(TIMEOUT);
         assertThat(cluster.topology().clientHost().call(() -> backgroundLoad.findLostWrites(last)))
-                .as("acknowledged writes lost out of " + backgroundLoad.history().ids().size())
+                .as("acknowledged writes lost out of "
+                        + backgroundLoad.history().ids().size())
                 .isEmpty();
     }
 
@@ -407,7 +409,8 @@ class OperationsIT {
             result.complete(hactl(cluster, "switchover", GROUP, "--reason", reason));
             return start;
         });
-        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
+        SqlServer newPrimary =
+                cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
         assertThat(result.join().out()).as("reports the write pause").contains("without writes (write pause)");
         verifySwitchoverCompleted(cluster, result.join(), oldPrimary, newPrimary);
         verifyHistory(cluster, "switchover", loadResult, newPrimary);
@@ -425,7 +428,8 @@ class OperationsIT {
             result.complete(hactl(cluster, "demote", GROUP, oldPrimary.name(), "--reason", reason));
             return start;
         });
-        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
+        SqlServer newPrimary =
+                cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
         verifySwitchoverCompleted(cluster, result.join(), oldPrimary, newPrimary);
         verifyHistory(cluster, "demote", loadResult, newPrimary);
         verifyAuditLog(cluster, "demote", reason, oldPrimary, newPrimary);
@@ -450,7 +454,8 @@ class OperationsIT {
             assertThat(resumed.out()).contains("resumed");
             return faultedAt;
         });
-        SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
+        SqlServer newPrimary =
+                cluster.servers().sqlGroup().serverAt(loadResult.outage().newServer());
         cluster.api().awaitPublished(GROUP, TIMEOUT);
         verifyHistory(cluster, "pause and resume", loadResult, newPrimary);
         assertThat(epoch(cluster)).isGreaterThan(epoch);
@@ -540,8 +545,7 @@ class OperationsIT {
     @Order(18)
     void jsonHasDocumentedFields() throws Exception {
         TreeSet<String> seen = new TreeSet<>();
-        for (String line :
-                Files.readAllLines(Checkout.root().resolve("docs").resolve("reference/hactl.md"))) {
+        for (String line : Files.readAllLines(Checkout.root().resolve("docs").resolve("reference/hactl.md"))) {
             // There is no Sentinel to import from here.
             if (!line.startsWith("| `hactl -o json ") || line.startsWith("| `hactl -o json import ")) {
                 continue;
@@ -654,7 +658,8 @@ class OperationsIT {
     /** Writes before, during and after the operation. Returns once a new primary has accepted writes for a while. */
     private static LoadResult runUnderLoad(TestCluster cluster, SqlServer oldPrimary, Operation operation)
             throws Exception {
-        long firstId = cluster.topology().clientHost()
+        long firstId = cluster.topology()
+                        .clientHost()
                         .call(() -> Long.parseLong(cluster.awaitSteady(TIMEOUT)
                                 .queryAsRoot("SELECT COALESCE(MAX(id), 0) FROM app.writes")))
                 + 100_000;
@@ -672,7 +677,8 @@ class OperationsIT {
             load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, TIMEOUT);
         }
         SqlServer newPrimary = cluster.servers().sqlGroup().serverAt(outage.newServer());
-        return new LoadResult(load.history(), cluster.topology().clientHost().call(() -> load.findLostWrites(newPrimary)), outage);
+        return new LoadResult(
+                load.history(), cluster.topology().clientHost().call(() -> load.findLostWrites(newPrimary)), outage);
     }
 
     /** hactl has already waited for the switchover, so this only waits for the old primary to rejoin as a replica. */

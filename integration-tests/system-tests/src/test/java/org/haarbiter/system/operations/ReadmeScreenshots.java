@@ -41,7 +41,8 @@ import org.openqa.selenium.Keys;
 @Tag("servers")
 class ReadmeScreenshots {
     private static final List<String> SITES = List.of("frankfurt", "amsterdam", "london");
-    private static final String TIMING = "timing: {profile: normal, heartbeat-timeout-millis: 3000, lease-millis: 10000}";
+    private static final String TIMING =
+            "timing: {profile: normal, heartbeat-timeout-millis: 3000, lease-millis: 10000}";
     private static final String CONSOLE = "http://" + masterHost(0) + ":7301/console/";
     private static final int SAMPLES_PER_MINUTE = 6;
 
@@ -72,8 +73,8 @@ class ReadmeScreenshots {
         resources.push(browser);
         browser.openWhenReady(CONSOLE + "groups/orders");
         browser.await("h1", "healthy");
-        WriteWorkload workload = WriteWorkload.start(
-                new WriteWorkload.AnyMember(orders), WriteWorkload.Config.of(8, 200));
+        WriteWorkload workload =
+                WriteWorkload.start(new WriteWorkload.AnyMember(orders), WriteWorkload.Config.of(8, 200));
         resources.push(workload);
         workload.awaitAcknowledged(1_000, Duration.ofMinutes(1));
 
@@ -173,7 +174,8 @@ class ReadmeScreenshots {
         List<ServerSpec> specs = new ArrayList<>();
         for (int i = 0; i < SITES.size(); i++) {
             int site = (primarySite + i) % SITES.size();
-            HostPort address = new HostPort("127." + (10 + site) + ".1." + groups, engine.equals("redis") ? 6379 : 3306);
+            HostPort address =
+                    new HostPort("127." + (10 + site) + ".1." + groups, engine.equals("redis") ? 6379 : 3306);
             specs.add(ServerSpec.of(hostName(group, site), address, i + 1, workDir));
         }
         ReplicatedGroup<DatabaseServer> started = ReplicatedGroup.start(specs, factory);
@@ -183,7 +185,8 @@ class ReadmeScreenshots {
         }
         for (int i = 0; i < SITES.size(); i++) {
             int site = (primarySite + i) % SITES.size();
-            startAgent(workDir, group, engine, SITES.get(site), started.servers().get(i));
+            startAgent(
+                    workDir, group, engine, SITES.get(site), started.servers().get(i));
             if (site == 0) {
                 frankfurtServers.add(started.servers().get(i));
             }

@@ -129,7 +129,9 @@ class RebuildIT {
         args.addAll(List.of(options));
         Polling.await("hactl " + args + " succeeds", TIMEOUT)
                 .pollInterval(Duration.ofMillis(200))
-                .until(() -> HactlRunner.capture(cluster, args.toArray(String[]::new)), result -> result.exitCode() == 0);
+                .until(
+                        () -> HactlRunner.capture(cluster, args.toArray(String[]::new)),
+                        result -> result.exitCode() == 0);
     }
 
     /**
@@ -149,7 +151,8 @@ class RebuildIT {
             cluster.recover(TIMEOUT);
             SqlServer oldPrimary = cluster.awaitSteady(TIMEOUT);
             WriteWorkload load = WriteWorkload.start(
-                    cluster.servers().anyMemberTarget(), WriteWorkload.Config.of(4, 200).withHost(cluster.topology().clientHost()));
+                    cluster.servers().anyMemberTarget(),
+                    WriteWorkload.Config.of(4, 200).withHost(cluster.topology().clientHost()));
             SqlServer newPrimary;
             List<Long> beforeReset;
             try (load) {

@@ -91,7 +91,8 @@ class RestoredMastersIT {
         long lostEpoch = awaitServed(cluster, 1).epoch();
 
         WriteWorkload load = WriteWorkload.start(
-                cluster.dns().writeTarget(), WriteWorkload.Config.of(2, 50).withHost(cluster.topology().clientHost()));
+                cluster.dns().writeTarget(),
+                WriteWorkload.Config.of(2, 50).withHost(cluster.topology().clientHost()));
         try (load) {
             restore(cluster, workDir);
             assertThat(awaitServed(cluster, lostEpoch).primary()).isEqualTo(primary.name());

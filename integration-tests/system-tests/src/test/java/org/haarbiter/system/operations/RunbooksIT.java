@@ -235,7 +235,9 @@ class RunbooksIT {
         String added = "\"%1$s:17201\", \"%1$s:17202\", \"%1$s:17203\", ".formatted(NEW_HOST);
         run("Change all addresses", (name, text) -> text.replace("masters: [", "masters: [" + added), (name, text) -> {
             host = NEW_HOST;
-            api = new ArbiterApi(MASTERS.stream().map(this::admin).toList(), cluster.topology().clientHost());
+            api = new ArbiterApi(
+                    MASTERS.stream().map(this::admin).toList(),
+                    cluster.topology().clientHost());
             return text.replace(OLD_HOST + ":17", NEW_HOST + ":17");
         });
         awaitVoters(MASTERS);
@@ -283,7 +285,9 @@ class RunbooksIT {
         nextId += 1_000_000;
         return WriteWorkload.start(
                 cluster.dns().writeTarget(),
-                WriteWorkload.Config.of(2, RATE).withFirstId(nextId).withClient(cluster.servers().dataClient()));
+                WriteWorkload.Config.of(2, RATE)
+                        .withFirstId(nextId)
+                        .withClient(cluster.servers().dataClient()));
     }
 
     private void readPage() throws IOException {

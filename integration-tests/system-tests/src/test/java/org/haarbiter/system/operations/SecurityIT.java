@@ -89,7 +89,9 @@ class SecurityIT {
             makeCerts("server", HOST);
             CommandOutput server = hactl(certificateArgs("server-" + HOST), "status");
             assertThat(server.exitCode()).isNotZero();
-            assertThat(server.combined()).as("the client is not even authenticated").doesNotContain("has no role");
+            assertThat(server.combined())
+                    .as("the client is not even authenticated")
+                    .doesNotContain("has no role");
 
             renew("master-m1", "master", "m1", HOST);
             renew("agent-members-redis-2", "agent", "members", "redis-2", HOST);
@@ -382,7 +384,8 @@ class SecurityIT {
     private void awaitLog(String name, String message) throws IOException {
         Polling.await("the log of " + name + " contains '" + message + "'", TIMEOUT)
                 .pollInterval(Duration.ofMillis(50))
-                .until(() -> Files.readString(workDir.resolve(name).resolve("log")).contains(message));
+                .until(() ->
+                        Files.readString(workDir.resolve(name).resolve("log")).contains(message));
     }
 
     /** Every path of the API, and the metrics of all processes. */

@@ -149,7 +149,11 @@ class PackagesIT {
                 root.install(upgrades);
                 assertThat(conffile).hasContent("HA_ARBITER_NICENESS=-5");
                 rollingRestart(
-                        cluster, load, root.resolve(""), List.of(cluster.masters().awaitLeader(TIMEOUT)), List.of(primary));
+                        cluster,
+                        load,
+                        root.resolve(""),
+                        List.of(cluster.masters().awaitLeader(TIMEOUT)),
+                        List.of(primary));
             }
             assertThat(load.findLostWrites(primary))
                     .as("acknowledged writes lost")
@@ -230,7 +234,8 @@ class PackagesIT {
                 .pollInterval(Duration.ofMillis(5))
                 .untilAsserted(() -> {
                     StatusView leader = cluster.api().status();
-                    StatusView local = cluster.api().localStatus(cluster.masters().adminAddress(master));
+                    StatusView local =
+                            cluster.api().localStatus(cluster.masters().adminAddress(master));
                     assertThat(leader != null
                                     && local != null
                                     && !leader.leader().isEmpty()

@@ -38,8 +38,8 @@ class SharedAgentIT {
             List<? extends DatabaseServer> b = addSharedGroup(cluster, "b", 2, directory);
             Files.writeString(directory.resolve("broken.yaml"), "group: [");
             Files.copy(directory.resolve("a-1.yaml"), directory.resolve("twin.yaml"));
-            CommandOutput result = CommandOutput.run(
-                    new ProcessBuilder(Checkout.launcher("ha-agent"), "check", "--settings-only", "--config", directory.toString()));
+            CommandOutput result = CommandOutput.run(new ProcessBuilder(
+                    Checkout.launcher("ha-agent"), "check", "--settings-only", "--config", directory.toString()));
             assertThat(result.exitCode()).isEqualTo(2);
             assertThat(result.combined())
                     .contains(

@@ -16,8 +16,8 @@ public final class Checkout {
             directory = directory.getParent();
         }
         if (directory == null) {
-            throw new IllegalStateException(
-                    "scripts/ha-master was not found above " + Path.of("").toAbsolutePath() + ": run this inside the checkout");
+            throw new IllegalStateException("scripts/ha-master was not found above "
+                    + Path.of("").toAbsolutePath() + ": run this inside the checkout");
         }
         return directory;
     }

@@ -163,7 +163,9 @@ public final class FailoverRun {
 
     private static Set<Long> storedIds(TestCluster cluster, Spec spec, DatabaseServer finalPrimary) throws IOException {
         try {
-            return cluster.topology().clientHost().call(() -> spec.dataClient().storedIds(finalPrimary, spec.firstId()));
+            return cluster.topology()
+                    .clientHost()
+                    .call(() -> spec.dataClient().storedIds(finalPrimary, spec.firstId()));
         } catch (IOException | RuntimeException e) {
             throw e;
         } catch (Exception e) {

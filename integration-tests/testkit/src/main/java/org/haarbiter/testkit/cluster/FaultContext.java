@@ -49,7 +49,8 @@ final class FaultContext {
 
     /** All members but the primary. */
     List<DatabaseServer> replicas() {
-        List<DatabaseServer> replicas = new ArrayList<>(cluster.servers().group().servers());
+        List<DatabaseServer> replicas =
+                new ArrayList<>(cluster.servers().group().servers());
         replicas.remove(primary);
         return replicas;
     }
@@ -87,7 +88,8 @@ final class FaultContext {
 
     /** The primary's host, and the host of its site's clients, which go on talking to the primary. */
     List<VirtualNetwork.Node> primaryWithClients() {
-        return List.of(host(primary), cluster.topology().clientHost(cluster.servers().siteOf(primary)));
+        return List.of(
+                host(primary), cluster.topology().clientHost(cluster.servers().siteOf(primary)));
     }
 
     /**
@@ -95,7 +97,8 @@ final class FaultContext {
      * the other masters are a majority.
      */
     List<VirtualNetwork.Node> primarySiteWithLeader() {
-        List<VirtualNetwork.Node> side = new ArrayList<>(cluster.topology().siteHosts(cluster.servers().siteOf(primary)));
+        List<VirtualNetwork.Node> side =
+                new ArrayList<>(cluster.topology().siteHosts(cluster.servers().siteOf(primary)));
         side.removeAll(masterHosts());
         side.add(leaderHost());
         return side;

@@ -240,8 +240,8 @@ public final class FaultScenarioRunner {
                 }
             }
             if (System.nanoTime() - healedNanos > TIMEOUT.toNanos()) {
-                throw new IllegalStateException("the group has not recovered " + TIMEOUT.toSeconds() + " s after the fault: "
-                        + (group == null ? "no leader reports the group" : group));
+                throw new IllegalStateException("the group has not recovered " + TIMEOUT.toSeconds()
+                        + " s after the fault: " + (group == null ? "no leader reports the group" : group));
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
@@ -412,7 +412,8 @@ public final class FaultScenarioRunner {
         boolean same = Polling.becomesTrue(TIMEOUT, Duration.ofNanos(POLL_NANOS), () -> {
             String expected = client().summary(primary);
             String actual = client().summary(server);
-            difference.set(server.name() + " has " + actual + ", but the primary " + primary.name() + " has " + expected);
+            difference.set(
+                    server.name() + " has " + actual + ", but the primary " + primary.name() + " has " + expected);
             return actual.equals(expected);
         });
         if (!same) {

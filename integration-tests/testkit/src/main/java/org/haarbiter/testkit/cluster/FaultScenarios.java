@@ -84,7 +84,11 @@ public final class FaultScenarios {
                             "the primary's server is killed and restarted immediately with an older snapshot")
                     .onlyFor(REDIS),
             FaultScenario.of(
-                    "freeze-primary", 5, FaultScenarios::freezePrimary, s -> SWITCH, "the primary's server is frozen (SIGSTOP)"),
+                    "freeze-primary",
+                    5,
+                    FaultScenarios::freezePrimary,
+                    s -> SWITCH,
+                    "the primary's server is frozen (SIGSTOP)"),
             FaultScenario.of(
                     "partition-primary",
                     5,

@@ -176,7 +176,8 @@ public final class MemberFleet implements AutoCloseable {
             // What takes longest to start comes first: whatever runs already takes processor time from it.
             clusters = cluster.servers().startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);
             progress.accept("the search clusters run");
-            RocketMq rocketMq = new RocketMq(workDir.resolve("rocketmq"), cluster.topology().clientHost());
+            RocketMq rocketMq =
+                    new RocketMq(workDir.resolve("rocketmq"), cluster.topology().clientHost());
             brokers = rocketMq;
             rocketMq.launch();
             if (stores == Stores.WITH_MARKET) {
@@ -290,8 +291,9 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     private String derivedStoreSettings() {
-        String sentinels =
-                cluster.masters().sentinelAddresses().stream().map(item -> "\"" + item + "\"").collect(Collectors.joining(", "));
+        String sentinels = cluster.masters().sentinelAddresses().stream()
+                .map(item -> "\"" + item + "\"")
+                .collect(Collectors.joining(", "));
         HostPort first = clusters.get(0).address();
         StringBuilder text = new StringBuilder("""
                 site: north

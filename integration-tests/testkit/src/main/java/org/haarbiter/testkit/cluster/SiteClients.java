@@ -58,7 +58,8 @@ public final class SiteClients implements AutoCloseable {
                                 WriteWorkload.Config.of(
                                                 CONNECTIONS / dataClients.size(),
                                                 WRITES_PER_SECOND / dataClients.size())
-                                        .withWarmServers(i == 0 ? cluster.servers().addresses() : List.of())
+                                        .withWarmServers(
+                                                i == 0 ? cluster.servers().addresses() : List.of())
                                         .withFirstId(nextId)
                                         .withHost(cluster.topology().clientHost(site))
                                         .withClient(dataClients.get(i)))));

@@ -54,7 +54,11 @@ public final class SiteLossScenario {
         Timing timing = Timing.Profile.valueOf(profile.toUpperCase(Locale.ROOT)).timing();
         try (TestCluster cluster = TestCluster.open(spec);
                 InMemoryGroups shards = new InMemoryGroups(cluster, groups, timing)) {
-            awaitAll(cluster, "every group is healthy and its names are served", groups + 1, SiteLossScenario::isHealthy);
+            awaitAll(
+                    cluster,
+                    "every group is healthy and its names are served",
+                    groups + 1,
+                    SiteLossScenario::isHealthy);
             cluster.masters().transferLeadership("m1", TIMEOUT);
             for (InMemoryGroups.Shard shard : shards.all()) {
                 failBack(cluster, shard.name());

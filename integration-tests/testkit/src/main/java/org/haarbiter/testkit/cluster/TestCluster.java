@@ -179,11 +179,11 @@ public final class TestCluster implements AutoCloseable {
     public GroupView recover(Duration timeout) throws IOException {
         while (true) {
             GroupView group = api().await(
-                    GROUP,
-                    "has recovered or needs an operator",
-                    timeout,
-                    g -> ArbiterApi.isRecovered(g, spec.members())
-                            || g.members().stream().anyMatch(m -> ArbiterApi.needsRebuild(m) || hasExited(m)));
+                            GROUP,
+                            "has recovered or needs an operator",
+                            timeout,
+                            g -> ArbiterApi.isRecovered(g, spec.members())
+                                    || g.members().stream().anyMatch(m -> ArbiterApi.needsRebuild(m) || hasExited(m)));
             if (ArbiterApi.isRecovered(group, spec.members())) {
                 return group;
             }
@@ -193,11 +193,12 @@ public final class TestCluster implements AutoCloseable {
                 } else if (ArbiterApi.needsRebuild(member)) {
                     rebuild(member.name());
                     api().await(
-                            GROUP,
-                            "has " + member.name() + " back",
-                            timeout,
-                            g -> g.members().stream()
-                                    .noneMatch(m -> m.name().equals(member.name()) && ArbiterApi.needsRebuild(m)));
+                                    GROUP,
+                                    "has " + member.name() + " back",
+                                    timeout,
+                                    g -> g.members().stream()
+                                            .noneMatch(
+                                                    m -> m.name().equals(member.name()) && ArbiterApi.needsRebuild(m)));
                 }
             }
         }

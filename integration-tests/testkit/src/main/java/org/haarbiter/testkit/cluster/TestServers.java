@@ -148,7 +148,8 @@ public final class TestServers {
             case MYSQL -> ReplicatedGroup.start(servers, MysqlServer::new);
             case MARIADB -> ReplicatedGroup.start(servers, MariadbServer::new);
             case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
-            case ELASTICSEARCH -> throw new IllegalArgumentException("An additional group cannot be of Elasticsearch clusters.");
+            case ELASTICSEARCH ->
+                throw new IllegalArgumentException("An additional group cannot be of Elasticsearch clusters.");
         };
         resources.add(started);
         if (engine == TestClusterSpec.Engine.REDIS) {
@@ -176,8 +177,7 @@ public final class TestServers {
     /** The main group. Throws unless its engine is MySQL or MariaDB. */
     public ReplicatedGroup<SqlServer> sqlGroup() {
         if (!spec.engine().isSql()) {
-            throw new IllegalStateException(
-                    spec.engine().label() + " is not a SQL engine; use group() instead.");
+            throw new IllegalStateException(spec.engine().label() + " is not a SQL engine; use group() instead.");
         }
         ReplicatedGroup<SqlServer> started = sqlGroup;
         if (started == null) {
@@ -234,9 +234,7 @@ public final class TestServers {
                     .<HostPort>map(ElasticsearchNode::http)
                     .toList();
         }
-        return group().servers().stream()
-                .<HostPort>map(DatabaseServer::address)
-                .toList();
+        return group().servers().stream().<HostPort>map(DatabaseServer::address).toList();
     }
 
     /** The target for a client that knows every member. */

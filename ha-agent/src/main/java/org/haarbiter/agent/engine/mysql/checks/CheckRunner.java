@@ -45,7 +45,8 @@ public final class CheckRunner implements AutoCloseable {
         @Nullable
         ReconnectingMysqlConnection pendingConnection;
 
-        @Nullable Problem failure;
+        @Nullable
+        Problem failure;
 
         boolean blocksPromotion;
         boolean timedOut;

@@ -25,7 +25,8 @@ public final class EventScheduler {
                     + " WHERE STATUS IN ('SLAVESIDE_DISABLED','REPLICA_SIDE_DISABLED')";
 
     /** Counts the events that should run, on this server or on the primary. */
-    public static final String COUNT_ACTIVE_SQL = "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS<>'DISABLED'";
+    public static final String COUNT_ACTIVE_SQL =
+            "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS<>'DISABLED'";
 
     /** Finds an event that an operator has disabled. A replica cannot distinguish it from an enabled one. */
     private static final String USER_DISABLED_SQL =

@@ -45,7 +45,8 @@ public final class SourceTlsVerifier {
      * The verification that replicas are configured to perform. MariaDB replicas use challenge-response authentication,
      * and never disclose their password to an unverified server.
      */
-    public static SourceTlsVerifier of(ReplicationTls tls, boolean mariadb) throws IOException, GeneralSecurityException {
+    public static SourceTlsVerifier of(ReplicationTls tls, boolean mariadb)
+            throws IOException, GeneralSecurityException {
         return switch (tls.mode()) {
             case VERIFIED -> verified(Path.of(String.valueOf(tls.caFile())));
             case SERVER_DEFAULT -> mariadb ? none(true) : encryptOnly(false);

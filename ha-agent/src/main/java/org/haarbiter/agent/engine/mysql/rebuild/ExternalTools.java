@@ -98,7 +98,8 @@ public final class ExternalTools {
      *
      * @throws EngineException if the command times out, or if it fails, with the tail of its error output
      */
-    public static void run(String operation, List<String> command, Path output, long deadlineNanos) throws EngineException {
+    public static void run(String operation, List<String> command, Path output, long deadlineNanos)
+            throws EngineException {
         Path errorLog = createTempFile("stderr");
         String name = String.valueOf(Path.of(command.get(0)).getFileName());
         try {

@@ -66,7 +66,8 @@ public final class ReplicaConnectionReader {
      * @param semiSyncClients the server's count in this probe; -1 without the plugin
      * @throws MysqlException if the server does not respond; for its errors see {@link #lastError}
      */
-    public void refresh(ReconnectingMysqlConnection connection, ServerProcess server, int semiSyncClients, long deadline)
+    public void refresh(
+            ReconnectingMysqlConnection connection, ServerProcess server, int semiSyncClients, long deadline)
             throws MysqlException {
         if (semiSyncClients != clients || !server.instance().equals(instance)) {
             instance = server.instance();

@@ -21,7 +21,8 @@ public final class ReaderEvictor {
     private final FenceRunner fences;
     private final BlockedWriteResolver writeResolver;
 
-    public ReaderEvictor(LocalServer local, CommandRunner commands, FenceRunner fences, BlockedWriteResolver writeResolver) {
+    public ReaderEvictor(
+            LocalServer local, CommandRunner commands, FenceRunner fences, BlockedWriteResolver writeResolver) {
         this.local = local;
         this.commands = commands;
         this.fences = fences;
