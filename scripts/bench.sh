@@ -24,7 +24,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
-       scripts/bench.sh compare CHECKOUT ROUNDS failover|idle [OPTION]...
+       scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
 
   Every benchmark uses the default timing profile, normal, unless --profile names another. faults, load, fleet, mass-failure and growth
   reuse their processes, so all but their first failovers are warm.
@@ -75,20 +75,20 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              --from 8 --step 10 runs only the seeds with late, missing and partial probe responses.
   fuzz       Feeds N malformed inputs (default 1,500,000) to each of eight network decoders, and prints how many were accepted. Exits
              with 1 at the first input that is neither handled nor rejected cleanly, and prints it.
-  compare    Runs failover or idle alternately in another checkout (git worktree add CHECKOUT REVISION) and in this one, ROUNDS times
+  beside     Runs failover or idle alternately in another checkout (git worktree add CHECKOUT REVISION) and in this one, ROUNDS times
              each, because a machine's speed varies over minutes. Prints the outages or the agents' memory side by side.
 EOF
 }
 
-# compare CHECKOUT ROUNDS BENCH OPTIONS...
-compare() {
+# beside CHECKOUT ROUNDS BENCH OPTIONS...
+beside() {
   local other=${1:-} rounds=${2:-} bench=${3:-} pattern unit round side
-  [ -x "$other/scripts/bench.sh" ] || die "compare: '$other' has no scripts/bench.sh (must be a checkout of this project)"
-  [[ $rounds =~ ^[1-9][0-9]?$ ]] || die "compare: '$rounds' rounds (must be 1 to 99)"
+  [ -x "$other/scripts/bench.sh" ] || die "beside: '$other' has no scripts/bench.sh (must be a checkout of this project)"
+  [[ $rounds =~ ^[1-9][0-9]?$ ]] || die "beside: '$rounds' rounds (must be 1 to 99)"
   case $bench in
     failover) pattern='s/^run *[0-9]*: outage *\([0-9.]*\) ms.*/\1/p' unit='outage, ms' ;;
     idle) pattern='s/^agent.* \([0-9]*\) MB$/\1/p' unit='agent memory, MB' ;;
-    *) die "compare: benchmark '$bench' (must be failover or idle)" ;;
+    *) die "beside: benchmark '$bench' (must be failover or idle)" ;;
   esac
   shift 2
   local -A checkout=([other]=$other [this]=$home) results=([other]='' [this]='')
@@ -227,7 +227,7 @@ case $command in
       -Dtest='*FuzzTest' -Dfuzz.inputs="$inputs" ${seed:+"$seed"} test 2>&1 |
       grep --line-buffered -E '^fuzz |ERROR|reader '
     ;;
-  compare) compare "$@" ;;
+  beside) beside "$@" ;;
   -h | --help | "") usage ;;
   *) die "unknown benchmark '$command' (see --help)" ;;
 esac
