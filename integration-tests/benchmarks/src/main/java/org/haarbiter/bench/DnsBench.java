@@ -22,18 +22,18 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Compares the embedded DNS server with BIND, Knot and PowerDNS: the same zone, the same queries, in turn, in the same run. If there
- * are two processors, the server runs on the first and dnsperf on the second.
+ * Compares the embedded DNS server with BIND, Knot and PowerDNS, using the same zone and queries in interleaved rounds.
+ * With two or more CPUs, the server is pinned to the first and dnsperf to the second.
  */
 @Command(name = "dns", mixinStandardHelpOptions = true, description = "Compares DNS servers.")
 public final class DnsBench implements Callable<Integer> {
-    /** The unit in which the kernel reports processor time to programs, whatever its own unit is. */
+    /** The kernel reports CPU time in clock ticks of 10 ms (USER_HZ is 100), regardless of its internal tick rate. */
     private static final double TICK_MICROS = 10_000;
 
     private static final Pattern COMPLETED = Pattern.compile("Queries completed: +(\\d+)");
     private static final Pattern LOST = Pattern.compile("Queries lost: +(\\d+)");
     private static final Pattern QUERIES_PER_SECOND = Pattern.compile("Queries per second: +([0-9.]+)");
-    /** A line of dnsperf's output with -v: one line for each query, with the query's seconds at the end. */
+    /** Matches a per-query line of {@code dnsperf -v}, which ends with the latency in seconds. */
     private static final Pattern LATENCY = Pattern.compile("(?m)^> \\S+ .* ([0-9]+\\.[0-9]+)$");
 
     @Option(names = "--names", defaultValue = "4000", description = "names of the zone (default: ${DEFAULT-VALUE})")
@@ -83,7 +83,7 @@ public final class DnsBench implements Callable<Integer> {
 
     private record CpuTicks(long user, long system) {}
 
-    /** Exits with 0 when it could measure. */
+    /** Runs the benchmark, and exits with 0 if the measurement completes. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new DnsBench()).execute(arguments));
     }
@@ -105,7 +105,7 @@ public final class DnsBench implements Callable<Integer> {
                 DnsServerUnderTest server = createServer(name, workDir, zone);
                 servers.add(server);
                 server.start();
-                // Compilers and caches want to see it all once.
+                // Warm up the JIT compiler and the caches.
                 dnsperf(workDir, server.address(), queries, List.of("-l", "6"));
                 samples.put(server.name(), new ArrayList<>());
             }
@@ -209,7 +209,8 @@ public final class DnsBench implements Callable<Integer> {
 
     private static CpuTicks cpuTicks(long pid) throws IOException {
         String stat = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
-        // The name in brackets may hold blanks; after it come state, ..., utime (12th), stime (13th).
+        // The command name in parentheses may contain spaces. Counted from after it, utime is field 12 and stime field
+        // 13.
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
         return new CpuTicks(Long.parseLong(fields[11]), Long.parseLong(fields[12]));
     }

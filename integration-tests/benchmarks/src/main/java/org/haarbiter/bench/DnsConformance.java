@@ -39,8 +39,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Sends packets to a DNS server, and reports for each kind whether the answer is what the RFCs ask for. BIND, Knot and PowerDNS can
- * be tried with the same packets. That shows where a check, rather than a server, is wrong.
+ * Tests a DNS server's responses to valid and malformed packets against the RFCs. The same checks can run against BIND,
+ * Knot and PowerDNS, which helps to tell a wrong check from a server bug.
  */
 @Command(
         name = "dns-conformance",
@@ -74,19 +74,19 @@ public final class DnsConformance implements Callable<Integer> {
     private int passed;
     private int failed;
 
-    /** One check. It returns null if it holds, and otherwise what was seen instead. */
+    /** A conformance check. Returns null on success, otherwise a description of the failure. */
     private interface Check {
         @Nullable
         String problem() throws IOException;
     }
 
-    /** A requirement on a message. */
+    /** An assertion on a DNS response. Returns null on success, otherwise a description of the failure. */
     private interface Expectation {
         @Nullable
         String problem(Message message) throws IOException;
     }
 
-    /** Exits with 0 when everything passed. */
+    /** Exits with 0 if all checks pass. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new DnsConformance()).execute(arguments));
     }
@@ -146,7 +146,7 @@ public final class DnsConformance implements Callable<Integer> {
         }
     }
 
-    // ---------------------------------------------------------------- what a query is made of
+    // ---------------------------------------------------------------- query builders and assertions
 
     private static Message query(String name, int type) {
         return Message.newQuery(Record.newRecord(Name.fromConstantString(name), type, DClass.IN));
@@ -437,7 +437,10 @@ public final class DnsConformance implements Callable<Integer> {
                                 "empty")));
     }
 
-    /** True if the server answers within three attempts. Its queue may be full of the packets that were sent just before. */
+    /**
+     * True if the server responds within three attempts. Retries because earlier packets may have filled its receive
+     * queue.
+     */
     private static boolean isResponding(HostPort address, String name) throws IOException {
         for (int attempt = 0; attempt < 3; attempt++) {
             byte[] response = DnsExchange.udp(address, query(name, Type.A).toWire());
@@ -467,7 +470,7 @@ public final class DnsConformance implements Callable<Integer> {
             Set<Integer> failedTypes = new TreeSet<>();
             List<Integer> types = new ArrayList<>(List.of(1_000, 65_280));
             for (int type = 1; type <= 260; type++) {
-                // RFC 6895 3.1: 128 to 255 are for questions about the protocol, as OPT is.
+                // Skip OPT and 128 to 255, which are meta-types and query types (RFC 6895, section 3.1).
                 if (type != Type.OPT && (type < 128 || type > 255)) {
                     types.add(type);
                 }
@@ -641,7 +644,7 @@ public final class DnsConformance implements Callable<Integer> {
         }
     }
 
-    /** Checks that the server goes on answering, whatever packets it gets. */
+    /** Checks that the server keeps responding while it receives randomly mutated packets. */
     private void checkMutatedPackets(HostPort address) {
         check(packets + " randomly mutated packets (seed " + seed + "): the server still responds", () -> {
             Random random = new Random(seed);

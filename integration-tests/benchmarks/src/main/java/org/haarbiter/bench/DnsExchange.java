@@ -12,7 +12,7 @@ import java.util.Arrays;
 import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
-/** Sends one packet to a DNS server and receives one back, as bytes. No state; any thread. */
+/** Exchanges raw packets with a DNS server. Stateless and thread-safe. */
 final class DnsExchange {
 
     private static final int TIMEOUT_MILLIS = 3_000;
@@ -21,12 +21,12 @@ final class DnsExchange {
 
     private DnsExchange() {}
 
-    /** The response by UDP; null where none comes within 3 s. */
+    /** Sends a query over UDP and returns the response, or null after a timeout of 3 s. */
     static byte @Nullable [] udp(HostPort server, byte[] query) throws IOException {
         return udp(server, query, TIMEOUT_MILLIS);
     }
 
-    /** True where nothing comes back. */
+    /** True if the server sends no response to the packet. */
     static boolean isIgnored(HostPort server, byte[] packet) throws IOException {
         return udp(server, packet, NO_RESPONSE_MILLIS) == null;
     }
@@ -52,7 +52,7 @@ final class DnsExchange {
         return socket;
     }
 
-    /** The query with its length in front. */
+    /** Prepends the two-byte length that DNS over TCP requires. */
     static byte[] frame(byte[] query) {
         byte[] framed = new byte[2 + query.length];
         framed[0] = (byte) (query.length >>> 8);
@@ -61,7 +61,7 @@ final class DnsExchange {
         return framed;
     }
 
-    /** The next response on a connection. */
+    /** Reads the next length-prefixed response from a TCP connection. */
     static byte[] receive(Socket socket) throws IOException {
         DataInputStream in = new DataInputStream(socket.getInputStream());
         byte[] response = new byte[in.readUnsignedShort()];
@@ -69,7 +69,7 @@ final class DnsExchange {
         return response;
     }
 
-    /** The response by TCP. */
+    /** Sends a query over a new TCP connection and returns the response. */
     static byte[] tcp(HostPort server, byte[] query) throws IOException {
         try (Socket socket = connect(server)) {
             socket.getOutputStream().write(frame(query));

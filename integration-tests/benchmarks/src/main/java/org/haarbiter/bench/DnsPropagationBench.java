@@ -29,8 +29,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Measures how soon every DNS server answers with what the masters have committed. The servers are the masters' own, and a BIND that
- * copies the zone from them. Beside them runs a real group at rest, whose agents send heartbeats to all masters.
+ * Measures how long a committed record change takes to reach the embedded DNS servers and a BIND secondary. A real,
+ * idle group runs alongside, so that all masters also process heartbeats.
  */
 @Command(
         name = "dns-propagation",
@@ -43,7 +43,10 @@ public final class DnsPropagationBench implements Callable<Integer> {
     private static final int WARM_UP_RUNS = 20;
     private static final long PAUSE_NANOS = 50_000_000;
 
-    /** The polling interval, which is finer than the figures. Without any pause the bench would measure its four clients. */
+    /**
+     * The polling interval, shorter than the delays being measured. Without a pause, the four pollers' own CPU load
+     * would dominate the results.
+     */
     private static final long POLL_NANOS = 1_000_000;
 
     @Option(names = "--runs", description = "changes (default: ${DEFAULT-VALUE})", defaultValue = "200")
@@ -55,7 +58,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
-    /** Prints the figures. */
+    /** Runs the benchmark and prints the results. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new DnsPropagationBench()).execute(arguments));
     }
@@ -142,7 +145,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
         return distribution;
     }
 
-    /** Asks one server again and again. */
+    /** Polls one DNS server for an expected value. */
     private static final class Poller {
         final String label;
         private final HostPort server;
@@ -167,13 +170,16 @@ public final class DnsPropagationBench implements Callable<Integer> {
             stopped = true;
         }
 
-        /** Sets the value that the watch looks for from now on. */
+        /** Sets the value to poll for. */
         void expect(String value) {
             seenNanos = 0;
             expected = value;
         }
 
-        /** The time at which the awaited value was seen, on {@link System#nanoTime}. */
+        /**
+         * Waits until the server returns the expected value, and returns the {@link System#nanoTime} at which it first
+         * did.
+         */
         long awaitSeenNanos() throws IOException {
             long deadline = System.nanoTime() + TIMEOUT.toNanos();
             while (seenNanos == 0) {

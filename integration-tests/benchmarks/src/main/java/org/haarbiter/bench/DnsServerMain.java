@@ -16,7 +16,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** The embedded DNS server as a process of its own, with all that a master switches on: regions, a rate limit, cookies. */
+/**
+ * Runs the embedded DNS server as a standalone process, with the features that a master enables: regions, rate limiting
+ * and cookies.
+ */
 @Command(name = "dns-bench-server", description = "Serves the benchmark zone.")
 final class DnsServerMain implements Callable<Integer> {
 
@@ -29,7 +32,7 @@ final class DnsServerMain implements Callable<Integer> {
     @Option(names = "--work", required = true)
     private Path workDir = Path.of("?");
 
-    /** Serves until it is killed. */
+    /** Serves the benchmark zone until the process is killed. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new DnsServerMain()).execute(arguments));
     }
@@ -44,7 +47,7 @@ final class DnsServerMain implements Callable<Integer> {
                 "bench",
                 new TreeMap<>(Map.of(DnsTestZone.ZONE, DnsServerSettings.Zone.noTransfers())),
                 new TreeMap<>(),
-                // The benchmark is never rate-limited, but each response is counted.
+                // The limit is too high to be reached, but the rate limiter still counts every response.
                 new DnsServerSettings.RateLimit(1_000_000, 2, List.of()),
                 new DnsServerSettings.TcpLimits(1_000, 1_000, 10_000),
                 "",

@@ -46,7 +46,7 @@ final class DnsServerUnderTest implements AutoCloseable {
         this.process = new ChildProcess(name, Host.local(), fullCommand, workDir.resolve("log"));
     }
 
-    /** The prefix that makes a command run on one processor; empty if the machine has only one. */
+    /** The command prefix that pins a process to a CPU; empty on a single-CPU machine. */
     static List<String> pinToCpu(int cpu) {
         return Runtime.getRuntime().availableProcessors() > 1
                 ? List.of(ServerBinaries.onPath("taskset").toString(), "-c", Integer.toString(cpu))
@@ -120,7 +120,7 @@ final class DnsServerUnderTest implements AutoCloseable {
                 "Knot", address, List.of(findProgram("HA_KNOTD", "knotd"), "-c", conf.toString()), workDir);
     }
 
-    /** Creates a PowerDNS with its default caches. Answers from these caches may be 20 s old. */
+    /** Creates a PowerDNS server with its default caches, which may serve responses up to 20 s old. */
     static DnsServerUnderTest powerDns(Path workDir, DnsTestZone zone) throws IOException {
         HostPort address = freeAddress();
         Files.createDirectories(workDir);
@@ -138,7 +138,7 @@ final class DnsServerUnderTest implements AutoCloseable {
         return new DnsServerUnderTest("PowerDNS", address, powerDnsCommand(workDir), workDir);
     }
 
-    /** The command that starts a PowerDNS with the {@code pdns.conf} in a directory. */
+    /** The command that starts PowerDNS with the {@code pdns.conf} in the given directory. */
     static List<String> powerDnsCommand(Path workDir) {
         return List.of(
                 findProgram("HA_PDNS_SERVER", "pdns_server"),
@@ -148,7 +148,7 @@ final class DnsServerUnderTest implements AutoCloseable {
                 "--write-pid=no");
     }
 
-    /** Makes {@code zone.sqlite3} of PowerDNS' schema and these rows. */
+    /** Creates {@code zone.sqlite3} with the PowerDNS schema, and runs the given SQL to populate it. */
     static void createPowerDnsDatabase(Path workDir, String rows) throws IOException {
         Files.writeString(workDir.resolve("zone.sql"), rows);
         run(
@@ -201,7 +201,7 @@ final class DnsServerUnderTest implements AutoCloseable {
                     DatagramSocket udp = new DatagramSocket(new InetSocketAddress(loopback, tcp.getLocalPort()))) {
                 return new HostPort("127.0.0.1", udp.getLocalPort());
             } catch (IOException e) {
-                lastError = e; // in use for one of the two: draw another
+                lastError = e; // port in use for TCP or UDP; try another
             }
         }
         throw new IOException("no port is free for both UDP and TCP", lastError);
@@ -240,7 +240,7 @@ final class DnsServerUnderTest implements AutoCloseable {
             Message response = resolver.send(Message.newQuery(Record.newRecord(server, Type.A, DClass.IN)));
             return !response.getSection(Section.ANSWER).isEmpty();
         } catch (IOException e) {
-            return false; // not yet: whoever waits asks again, and tells the server's log at the end
+            return false; // still starting; the caller retries until its timeout
         }
     }
 

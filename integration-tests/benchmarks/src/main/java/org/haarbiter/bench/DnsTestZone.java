@@ -13,14 +13,17 @@ import org.haarbiter.dns.server.RecordType;
 import org.haarbiter.dns.server.StartOfAuthority;
 import org.haarbiter.dns.server.ZoneContents;
 
-/** One zone for all servers that are compared: as contents, as a zone file, as rows of PowerDNS, and the queries for it. */
+/**
+ * The zone that all compared servers serve, and the queries against it. The zone is available as {@link ZoneContents},
+ * as a zone file, and as SQL for PowerDNS.
+ */
 final class DnsTestZone {
 
     static final String ZONE = "bench.test.";
     static final List<String> REGIONS = List.of("north", "central", "south", "overseas");
 
     private static final StartOfAuthority SOA = new StartOfAuthority("ns1", "hostmaster", 3_600, 600, 86_400, 1, 60);
-    /** How many addresses the name {@code large} has. */
+    /** The number of A records of the name {@code large}. */
     static final int LARGE_RECORDS = 100;
 
     private static final int QUERIES = 50_000;
@@ -56,7 +59,7 @@ final class DnsTestZone {
         }
     }
 
-    /** Adds the records for conformance checks: an alias, a wildcard, and a set that fits into no datagram. */
+    /** Adds the records for conformance checks: a CNAME, a wildcard, and a record set too large for a UDP response. */
     private void addEdgeCases() {
         records.add(new ZoneRecord("alias", RecordType.CNAME, "ns1." + ZONE, new RecordData.Alias("ns1")));
         records.add(new ZoneRecord("*.wild", RecordType.A, "10.254.0.1", new RecordData.Host("10.254.0.1")));
@@ -87,7 +90,7 @@ final class DnsTestZone {
         return new ZoneRecord(name + "-text", RecordType.TXT, "\"epoch " + i + "\"", new RecordData.Text("epoch " + i));
     }
 
-    /** The zone's contents, with separate answers for two regions at each IPv4 address. */
+    /** The zone's contents. Each name with a single A record also has region-specific answers for two regions. */
     ZoneContents contents(long serial) {
         ZoneContents.Builder builder = ZoneContents.of(ZONE, serial, SOA, List.of("ns1"));
         Map<String, List<RecordData>> byName = new LinkedHashMap<>();
@@ -105,7 +108,10 @@ final class DnsTestZone {
         return builder.build();
     }
 
-    /** The networks of all regions. The network of a benchmark's clients is in the north. */
+    /**
+     * The lines of the regions file, which maps networks to regions. The benchmark's clients (loopback) are in region
+     * {@code north}.
+     */
     List<String> regionLines() {
         List<String> networks = new ArrayList<>(List.of("127.0.0.0/8 north"));
         for (int i = 0; i < 1_000; i++) {
@@ -128,7 +134,7 @@ final class DnsTestZone {
         return text.toString();
     }
 
-    /** The zone as PowerDNS has it in SQLite, to be loaded after its schema. */
+    /** The SQL statements that load the zone into a PowerDNS SQLite database with an existing schema. */
     String sql() {
         String origin = stripTrailingDot(ZONE);
         StringBuilder text = new StringBuilder("BEGIN;\nINSERT INTO domains (id, name, type) VALUES (1, '")
@@ -138,7 +144,7 @@ final class DnsTestZone {
         appendRow(text, origin, "NS", "ns1." + origin, 0, 60);
         for (ZoneRecord entry : records) {
             boolean isSrv = entry.type() == RecordType.SRV;
-            // Of a service, the priority stands in a column of its own.
+            // PowerDNS stores the priority of an SRV record in a separate column.
             appendRow(
                     text,
                     entry.name() + "." + origin,
@@ -168,7 +174,7 @@ final class DnsTestZone {
         return name.substring(0, name.length() - 1);
     }
 
-    /** The queries as dnsperf reads them, in random order. */
+    /** The queries in dnsperf's input format, in random order. */
     List<String> queries() {
         return List.copyOf(queries);
     }

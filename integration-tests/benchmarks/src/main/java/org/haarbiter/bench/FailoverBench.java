@@ -36,9 +36,9 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Repeats {@link FailoverRun}. By default each run starts new masters, agents and servers with the default timing profile, because
- * production sees the first failover of its processes. With {@code --warm} they serve all runs, and an SQL server with errant
- * transactions is rebuilt between runs.
+ * Repeats {@link FailoverRun}. By default each run starts new masters, agents and servers with the default timing
+ * profile, because a production failover usually runs on processes that have never failed over. With {@code --warm} all
+ * runs reuse the same processes, and a SQL server with errant transactions is rebuilt between runs.
  */
 @Command(
         name = "failover",
@@ -49,10 +49,13 @@ public final class FailoverBench implements Callable<Integer> {
 
     private static final int WARM_UPS = 3;
     private static final int DEFAULT_MEMBERS = 4;
-    /** The time by which a server that was cut off is fenced, one way or another. */
+    /** The time within which a partitioned server is either made read-only or killed. */
     private static final Duration FENCE_TIMEOUT = Duration.ofSeconds(5);
 
-    /** The values that Sentinel is given for {@code down-after-milliseconds}, from a commonly shipped value to the most demanding. */
+    /**
+     * The values of Sentinel's {@code down-after-milliseconds} to compare, from a common setting to the most
+     * aggressive.
+     */
     private static final List<Integer> DOWN_AFTER_MILLIS = List.of(5_000, 1_000, 500);
 
     private static final Duration FAULT_DURATION = Duration.ofSeconds(10);
@@ -132,7 +135,7 @@ public final class FailoverBench implements Callable<Integer> {
         SCRIPT
     }
 
-    /** Reads a peer's name. */
+    /** Parses a baseline name. */
     static final class BaselineConverter implements CommandLine.ITypeConverter<Baseline> {
         @Override
         public Baseline convert(String value) {
@@ -150,7 +153,7 @@ public final class FailoverBench implements Callable<Integer> {
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
-    /** Reads a client's name. */
+    /** Parses a client type. */
     static final class ClientConverter implements CommandLine.ITypeConverter<FailoverRun.Client> {
         @Override
         public FailoverRun.Client convert(String value) {
@@ -159,8 +162,8 @@ public final class FailoverBench implements Callable<Integer> {
     }
 
     /**
-     * Exits with 0 when no acknowledged write was lost and no two writers were seen. A plain client of Redis may lose acknowledged
-     * writes, so for that client only two writers count as a failure.
+     * Exits with 0 if the arbiter lost no acknowledged write and allowed no split brain. Lost writes are tolerated for
+     * a Redis client that does not use {@code WAIT}.
      */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new FailoverBench()).execute(arguments));
@@ -215,7 +218,10 @@ public final class FailoverBench implements Callable<Integer> {
         void run(TestCluster cluster, Series series) throws IOException, InterruptedException;
     }
 
-    /** Starts test clusters until the workload has produced all runs: one cluster per run, or one in all with {@code --warm}. */
+    /**
+     * Runs the workload until all runs are complete, with a new test cluster for each run, or a single one with {@code
+     * --warm}.
+     */
     private Series measure(Workload workload) throws IOException, SQLException, InterruptedException {
         Series series = new Series();
         while (series.results.size() < runs) {
@@ -230,7 +236,7 @@ public final class FailoverBench implements Callable<Integer> {
                 cluster.api().awaitStable();
                 workload.run(cluster, series);
             }
-            // The servers' files of many runs would fill a directory that is in memory.
+            // Delete after each run, or the data files would fill a tmpfs work directory.
             WorkDirectories.delete(workDir);
         }
         return series;
@@ -301,7 +307,10 @@ public final class FailoverBench implements Callable<Integer> {
         return option != null ? option : baseline == null ? FailoverRun.Client.DNS : FailoverRun.Client.ANY;
     }
 
-    /** All runs under one HA system. Lost writes and time with two writers include the warm-ups: a violation counts in any run. */
+    /**
+     * The results of all runs under one HA system. Lost writes and split-brain time include the warm-up runs, because a
+     * safety violation counts in any run.
+     */
     private static final class Series {
         private final List<FailoverRun.Result> results = new ArrayList<>();
         private String systemName = "";
@@ -365,7 +374,7 @@ public final class FailoverBench implements Callable<Integer> {
 
     private void recover(TestCluster cluster, String failedServer) throws IOException, InterruptedException {
         if (fault == Fault.SWITCHOVER || baseline == Baseline.SENTINEL) {
-            // The run itself has ended the fault.
+            // The run has already healed the fault.
             cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
             return;
         }
@@ -374,21 +383,23 @@ public final class FailoverBench implements Callable<Integer> {
         while (fault == Fault.PARTITION && server.isAlive() && System.nanoTime() - deadline < 0) {
             LockSupport.parkNanos(20_000_000);
         }
-        // Commits that nobody acknowledges hold up a mild fence: then the agent kills the server that was cut off.
+        // Commits that wait for an ack block read-only mode, so the agent may have killed the partitioned server.
         if (fault != Fault.PARTITION || !server.isAlive()) {
             server.restart();
             server.awaitReady(START_TIMEOUT);
         }
         if (!engine.isSql()) {
-            // Redis has no history to part: what only the old primary held is saved, and it takes the new one's data by
-            // itself.
+            // No rebuild is needed: the old primary's unreplicated data is saved, and it resyncs from the new primary
+            // automatically.
             cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
             return;
         }
         awaitRecovered(cluster, failedServer);
     }
 
-    /** Waits until a server that was killed follows again, and has it rebuilt where it mustn't by itself. */
+    /**
+     * Waits until the failed server replicates again, or rebuilds it if errant transactions prevent it from rejoining.
+     */
     static void awaitRecovered(TestCluster cluster, String failedServer) throws IOException, InterruptedException {
         if (!cluster.api()
                 .awaitRecoveredOrDiverged(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT)) {

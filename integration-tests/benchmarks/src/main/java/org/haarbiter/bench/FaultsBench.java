@@ -26,12 +26,12 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Runs fault scenarios on real groups, in an order drawn from a seed, and checks the clients' history of each. */
+/** Runs fault scenarios on real groups in a seeded random order, and checks the client history of each run. */
 @Command(name = "faults", mixinStandardHelpOptions = true, description = "Runs fault scenarios on real groups.")
 public final class FaultsBench implements Callable<Integer> {
     private static final Duration START_TIMEOUT = Duration.ofMinutes(2);
 
-    /** The number of broken rounds after which more evidence tells nothing new. */
+    /** The benchmark stops after this many failed runs, since further failures add little information. */
     private static final int MAX_FAILURES = 20;
 
     @Option(
@@ -60,7 +60,7 @@ public final class FaultsBench implements Callable<Integer> {
     private int completed;
     private int failed;
 
-    /** Exits with 0 when nothing broke. */
+    /** Exits with 0 if no run has a violation. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new FaultsBench()).execute(arguments));
     }
@@ -128,7 +128,7 @@ public final class FaultsBench implements Callable<Integer> {
         return failed == 0 ? 0 : 1;
     }
 
-    /** Draws the given number of scenarios, each as often as the others, in random order. */
+    /** Selects the given number of scenarios in random order, using each about equally often. */
     private static List<FaultScenario> drawScenarios(List<FaultScenario> scenarios, int count, Random random) {
         List<FaultScenario> selected = new ArrayList<>();
         while (selected.size() < count) {
@@ -139,7 +139,7 @@ public final class FaultsBench implements Callable<Integer> {
         return selected;
     }
 
-    /** Runs all scenarios on one test cluster, and starts a new one after a run that leaves it broken. */
+    /** Runs the scenarios on one test cluster, and replaces the cluster after a failed run. */
     private void runScenarios(
             TestClusterSpec.Engine targetEngine, List<FaultScenario> scenarios, Random random, long runSeed)
             throws IOException, SQLException {
@@ -171,8 +171,9 @@ public final class FaultsBench implements Callable<Integer> {
     }
 
     /**
-     * The test cluster's specification for an engine. MariaDB can prove a switch only with all replicas, so with three replicas a lost site would never
-     * lead to a switch. A write that waits for one Redis replica is safe only while all replicas are in reach.
+     * The test cluster specification for an engine. Only MySQL gets three replicas. A lossless MariaDB failover must
+     * seal all replicas, so with three of them a site loss would always block it. A Redis write with {@code WAIT 1} is
+     * likewise safe only if all replicas are reachable.
      */
     public static TestClusterSpec clusterSpec(TestClusterSpec.Engine targetEngine, Path workDir, String profile) {
         int members = targetEngine == TestClusterSpec.Engine.MYSQL ? 4 : 3;

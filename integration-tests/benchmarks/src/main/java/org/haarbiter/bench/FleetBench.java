@@ -26,7 +26,10 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Measures masters as processes, and hactl, with more groups than this machine could run servers for. */
+/**
+ * Measures real master processes and hactl with a large fleet of fake members, more than this machine could run as real
+ * servers.
+ */
 @Command(name = "fleet", mixinStandardHelpOptions = true, description = "Measures masters with many groups.")
 public final class FleetBench implements Callable<Integer> {
 
@@ -36,7 +39,7 @@ public final class FleetBench implements Callable<Integer> {
     private static final String READ_SECONDS = "ha_admin_read_duration_seconds_sum";
     private static final String FAST_READS = "ha_admin_read_duration_seconds_bucket{le=\"0.005\",}";
 
-    /** No part of a second, so that kills fall into every part of a picture. */
+    /** Not a divisor of one second, so that kills are spread over the refresh cycle of the status snapshot. */
     private static final int KILL_GAP_MILLIS = 370;
 
     private static final Pattern HEAP_USED =
@@ -76,7 +79,7 @@ public final class FleetBench implements Callable<Integer> {
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
-    /** Exits with 0 when it could measure. */
+    /** Runs the benchmark, and exits with 0 if the measurement completes. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new FleetBench())
                 .setCaseInsensitiveEnumValuesAllowed(true)
@@ -124,7 +127,10 @@ public final class FleetBench implements Callable<Integer> {
         return 0;
     }
 
-    /** Rounds with none, one and all watchers take turns, since the machine's speed changes. */
+    /**
+     * Measures failovers with no, one and all watchers. The rounds are interleaved because the machine's speed varies
+     * over time.
+     */
     private void measureWithWatchers(LargeFleet fleet) throws IOException, InterruptedException {
         int[] watcherCounts = {0, 1, watchers};
         double[][] outages = new double[watcherCounts.length][ROUNDS * runs];
@@ -172,7 +178,7 @@ public final class FleetBench implements Callable<Integer> {
     }
 
     private Map<String, Object> measureMasters(LargeFleet fleet) throws IOException, InterruptedException {
-        // Groups are evaluated often for a while after their adoption.
+        // Let the fleet settle: groups are evaluated more often just after adoption.
         TimeUnit.MILLISECONDS.sleep(2L * fleet.timing.heartbeatTimeoutMillis());
         double[] cpuSeconds = new double[masters];
         double[] heartbeats = new double[masters];
@@ -219,7 +225,7 @@ public final class FleetBench implements Callable<Integer> {
         return values;
     }
 
-    /** The used heap after a garbage collection, so without garbage; -1 if the JDK's tool is missing. */
+    /** The heap in use after a full garbage collection; -1 if {@code jcmd} is not available. */
     private static long heapMegabytes(long pid) throws IOException, InterruptedException {
         Path jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd");
         if (!Files.isExecutable(jcmd)) {
@@ -235,7 +241,7 @@ public final class FleetBench implements Callable<Integer> {
         return kilobytes / 1024;
     }
 
-    /** Measures a whole hactl command, as long as an operator waits for it. */
+    /** Measures the wall-clock time of a hactl command, including JVM startup. */
     private Distribution timeHactl(ArbiterApi api, String... arguments) throws IOException, InterruptedException {
         double[] millis = new double[runs];
         for (int run = 0; run < runs; run++) {
@@ -243,7 +249,7 @@ public final class FleetBench implements Callable<Integer> {
             command.addAll(List.of(arguments));
             ProcessBuilder builder = new ProcessBuilder(command);
             builder.environment().put("HA_MASTERS", api.addresses());
-            // Flags that are tried are tried on masters.
+            // The JVM flags under test apply to the masters only.
             builder.environment().remove("HA_ARBITER_JAVA_OPTIONS");
             long startNanos = System.nanoTime();
             CommandOutput output = CommandOutput.run(builder);

@@ -22,7 +22,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Measures one master with fleets of several sizes, to show what grows with the fleet and what doesn't. */
+/** Measures one master with fleets of several sizes, to show which costs grow with the number of groups. */
 @Command(
         name = "growth",
         mixinStandardHelpOptions = true,
@@ -33,7 +33,7 @@ public final class GrowthBench implements Callable<Integer> {
     private static final int COLUMNS = 3;
     private static final int MARGIN = 30;
 
-    /** A picture of the fleet is kept for a second at the most. */
+    /** Slightly longer than the one second for which the status snapshot is cached. */
     private static final int STATUS_CACHE_MILLIS = 1_100;
 
     @Option(
@@ -52,10 +52,10 @@ public final class GrowthBench implements Callable<Integer> {
     @Mixin
     private LargeFleet.Options options = new LargeFleet.Options();
 
-    /** The figures of each size, by what they measure. */
+    /** The results by metric, with one value per fleet size. */
     private final Map<String, List<Double>> rows = new LinkedHashMap<>();
 
-    /** Exits with 0 when it could measure. */
+    /** Runs the benchmark, and exits with 0 if the measurement completes. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new GrowthBench())
                 .setCaseInsensitiveEnumValuesAllowed(true)
@@ -99,7 +99,7 @@ public final class GrowthBench implements Callable<Integer> {
             writableMillis[run] = outage.writableMillis();
             dnsMillis[run] = outage.dnsMillis();
             fleet.members.revive(group);
-            // Or a small fleet's next failover would have to wait.
+            // Acknowledge the failover, or its cooldown would delay the next run in a small fleet.
             fleet.api.awaitPublished(name, LargeFleet.TIMEOUT);
             fleet.command(new AdminCommand.Ack(name, "bench", "intended by the benchmark"));
             fleet.awaitHealthy();
@@ -136,7 +136,10 @@ public final class GrowthBench implements Callable<Integer> {
         return String.format(Locale.ROOT, value < 10 ? "%.1f" : "%,.0f", value);
     }
 
-    /** A panel for each row. Both axes are logarithmic and have one scale, so the dashed line is what grows as the fleet does. */
+    /**
+     * Renders one panel per metric. Both axes use the same logarithmic scale, so the dashed diagonal marks linear
+     * growth.
+     */
     private String renderSvg() {
         StringBuilder panels = new StringBuilder();
         int number = 0;

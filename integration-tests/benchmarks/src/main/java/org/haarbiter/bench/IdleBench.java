@@ -21,7 +21,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Measures what masters and agents take of a machine while nothing happens, as the kernel counts it. */
+/** Measures the CPU and memory use of idle masters and agents, as reported by the kernel. */
 @Command(
         name = "idle",
         mixinStandardHelpOptions = true,
@@ -59,7 +59,7 @@ public final class IdleBench implements Callable<Integer> {
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
-    /** Exits with 0 when it could measure. */
+    /** Runs the benchmark, and exits with 0 if the measurement completes. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new IdleBench()).execute(arguments));
     }
@@ -121,7 +121,7 @@ public final class IdleBench implements Callable<Integer> {
         return pids;
     }
 
-    /** Starts the further groups and their one agent process, and gives its pid once they are whole. */
+    /** Starts the additional groups and their shared agent process, and returns its pid once the groups are healthy. */
     private long startSharedGroups(TestCluster cluster, Path directory) throws IOException {
         for (int i = 1; i <= sharedGroups; i++) {
             for (DatabaseServer server :

@@ -29,7 +29,7 @@ import picocli.CommandLine.Option;
 public final class LoadBench implements Callable<Integer> {
     private static final int MIN_SECONDS = 30;
 
-    /** The share of each benchmark's time that is spent at rest. For the remaining time the machine is overloaded. */
+    /** The fraction of each run that is spent idle. The machine is overloaded for the remainder. */
     private static final double IDLE_FRACTION = 0.2;
 
     @Option(
@@ -76,7 +76,7 @@ public final class LoadBench implements Callable<Integer> {
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
-    /** Reads a profile's name. */
+    /** Parses a timing profile name. */
     static final class ProfileConverter implements CommandLine.ITypeConverter<Timing.Profile> {
         @Override
         public Timing.Profile convert(String value) {
@@ -84,7 +84,10 @@ public final class LoadBench implements Callable<Integer> {
         }
     }
 
-    /** Exits with 0 when no group stayed down, and with profile normal nothing else went wrong either. */
+    /**
+     * Exits with 0 if no group managed by the arbiter stayed down. With profile {@code normal}, there must also be no
+     * unnecessary failover and no server killed by its agent.
+     */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new LoadBench()).execute(arguments));
     }

@@ -26,7 +26,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Injects faults into a large fleet, and measures how long its groups go without writes. */
+/** Injects faults into a large fleet, and measures the write outage of the affected groups. */
 @Command(
         name = "mass-failure",
         mixinStandardHelpOptions = true,
@@ -35,22 +35,24 @@ public final class MassFailureBench implements Callable<Integer> {
     private static final String LOST_SITE = "north";
     private static final int LOST_MASTER = 1 + LoopbackMasters.SITES.indexOf(LOST_SITE);
 
-    /** One group in this many is killed; of those in the lost site, one in this many is important. */
+    /**
+     * One in this many groups has its primary killed. In the lost site, one in this many groups has a raised priority.
+     */
     static final int VICTIM_RATIO = 10;
 
-    /** How long an agent is away when it is upgraded. */
+    /** An agent's downtime during an upgrade. */
     private static final Duration AGENT_RESTART = Duration.ofMillis(700);
 
-    /** Agents are upgraded at this rate: ten hosts of twenty each second. */
+    /** The upgrade rate, equivalent to ten hosts per second with twenty agents each. */
     private static final int AGENTS_PER_SECOND = 200;
 
     /** The fault to inject. */
     public enum Scenario {
-        /** A site is lost with the leader and a quarter of the primaries. */
+        /** The site that hosts the leader and a quarter of the primaries is lost. */
         SITE,
         /** A tenth of the primaries are killed within a second. */
         KILLS,
-        /** A further master joins. */
+        /** A fourth master joins the arbiter cluster. */
         JOIN,
         /** The masters restart one after the other, and then the agents, as in a rolling upgrade. */
         UPGRADE
@@ -81,7 +83,7 @@ public final class MassFailureBench implements Callable<Integer> {
     @Mixin
     LargeFleet.Options options = new LargeFleet.Options();
 
-    /** Exits with 1 if a group switched without need, or had two primaries at once. */
+    /** Exits with 1 if a group switched unnecessarily, or if two primaries of a group held a lease at the same time. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new MassFailureBench())
                 .setCaseInsensitiveEnumValuesAllowed(true)
@@ -158,7 +160,7 @@ public final class MassFailureBench implements Callable<Integer> {
                 .filter(group -> FakeAgent.homeSite(group).equals(LOST_SITE))
                 .boxed()
                 .toList();
-        // The last by name, so that only their priority can put them first.
+        // Pick the groups that sort last by name, so that only their priority can make them fail over first.
         List<Integer> important = affected.subList(affected.size() - affected.size() / VICTIM_RATIO, affected.size());
         for (int group : important) {
             fleet.command(new AdminCommand.SetPolicy(
@@ -171,7 +173,7 @@ public final class MassFailureBench implements Callable<Integer> {
         fleet.awaitHealthy();
         TimeUnit.MILLISECONDS.sleep(2L * fleet.timing.heartbeatTimeoutMillis());
         long lossNanos = System.nanoTime();
-        // Frozen, not killed: a site that is lost resets no connection.
+        // Freeze the master instead of killing it: a lost site sends no TCP resets.
         fleet.master(LOST_MASTER).freeze();
         Map<Integer, LargeFleet.Outage> outages =
                 fleet.awaitOutages(fleet.members.loseSite(LOST_SITE), group -> lossNanos);
@@ -196,7 +198,7 @@ public final class MassFailureBench implements Callable<Integer> {
 
     private int killPrimaries(LargeFleet fleet) throws IOException, InterruptedException {
         TimeUnit.MILLISECONDS.sleep(2L * fleet.timing.heartbeatTimeoutMillis());
-        // None of the site that may be lost next.
+        // Skip groups in the site that a later scenario may take down.
         List<Integer> victims = IntStream.range(0, groups)
                 .filter(group -> !FakeAgent.homeSite(group).equals(LOST_SITE) && group % 8 < 2)
                 .limit(groups / VICTIM_RATIO)
@@ -223,7 +225,7 @@ public final class MassFailureBench implements Callable<Integer> {
         print("each", victims, outages);
         victims.forEach(fleet.members::revive);
         fleet.awaitHealthy();
-        // The primaries go home, so that a lost site finds the fleet as it began.
+        // Fail back, so that the site-loss scenario starts from the original placement.
         for (int group : victims) {
             String name = FakeAgent.name(group);
             fleet.command(new AdminCommand.Switchover(name, name + "-1", 0, 0, "bench", "failback"));
@@ -260,7 +262,10 @@ public final class MassFailureBench implements Callable<Integer> {
                 && status.groups().stream().filter(group -> group.epoch() > 0).count() == groups;
     }
 
-    /** Follows docs/how-to/install.md: masters first, each once the previous one receives all heartbeats; then one member of each group at a time. */
+    /**
+     * Performs the rolling upgrade of docs/how-to/install.md. Each master restarts once the previous one receives all
+     * heartbeats again. Then the agents restart, one member per group at a time.
+     */
     private int upgrade(LargeFleet fleet) throws IOException, InterruptedException {
         long startNanos = System.nanoTime();
         for (int number = 1; number <= 3; number++) {

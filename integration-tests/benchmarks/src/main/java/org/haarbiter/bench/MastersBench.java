@@ -25,8 +25,8 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Measures how soon the masters have a leader, and whether they keep it. The processes are those of a complete test cluster, with servers and
- * agents. The masters' state is read from their admin API every few milliseconds.
+ * Measures leader election time, and leader stability under CPU load. Runs a complete test cluster with servers and
+ * agents, and polls the masters' admin API every few milliseconds.
  */
 @Command(
         name = "masters",
@@ -53,7 +53,7 @@ public final class MastersBench implements Callable<Integer> {
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
-    /** Exits with 0 when no leader was deposed under load. */
+    /** Exits with 0 if no election took place under load. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new MastersBench()).execute(arguments));
     }
@@ -89,7 +89,10 @@ public final class MastersBench implements Callable<Integer> {
         return report(coldStartMillis, reelectionMillis, changes);
     }
 
-    /** The time from the SIGKILL of the leader until another master knows that it leads. The killed master is back when this returns. */
+    /**
+     * Measures the time from SIGKILL of the leader until another master reports itself as leader. Restarts the killed
+     * master before returning.
+     */
     private static double nextLeaderMillis(TestCluster cluster) throws IOException {
         String leader = cluster.masters().awaitLeader(TIMEOUT);
         List<String> others = cluster.masters().names().stream()
@@ -105,8 +108,8 @@ public final class MastersBench implements Callable<Integer> {
     }
 
     /**
-     * The time from the start of the second master's process until one of the two masters knows that it leads. The first master has been
-     * up for long.
+     * Measures a cold start: the time from launching the second master until one of the two reports itself as leader.
+     * The first master is already running.
      */
     private static double firstLeaderMillis(TestCluster cluster) throws IOException {
         List<String> masters = cluster.masters().names();
@@ -144,7 +147,7 @@ public final class MastersBench implements Callable<Integer> {
         }
     }
 
-    /** Waits until every master knows the same leader. */
+    /** Waits until every master reports a leader, and one reports itself. */
     private static void awaitAgreedLeader(TestCluster cluster) {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (leadership(cluster) == null) {
@@ -154,7 +157,10 @@ public final class MastersBench implements Callable<Integer> {
 
     private record Leadership(String leader, long term) {}
 
-    /** The leadership that all masters agree on; null if they don't agree, or a master doesn't answer. */
+    /**
+     * The leader and its term; null if a master does not respond or knows no leader, or if no master reports itself as
+     * leader.
+     */
     private static @Nullable Leadership leadership(TestCluster cluster) {
         Leadership agreed = null;
         for (String master : cluster.masters().names()) {
@@ -169,7 +175,7 @@ public final class MastersBench implements Callable<Integer> {
         return agreed;
     }
 
-    /** The number of elections while every processor was overloaded. */
+    /** Overloads all CPUs, and returns by how much the Raft term increased meanwhile. */
     private long changesUnderLoad(TestCluster cluster) throws IOException {
         if (loadSeconds == 0) {
             return 0;

@@ -36,7 +36,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Measures what the member service adds to the arbiter's outage, what its calls cost, and whether the number of shards matters. */
+/**
+ * Measures how much the member service adds to a failover's write outage, the CPU cost of its calls, and how the shard
+ * count affects latency.
+ */
 @Command(
         name = "member",
         mixinStandardHelpOptions = true,
@@ -48,7 +51,7 @@ public final class MemberBench implements Callable<Integer> {
     private static final int COST_SECONDS = 15;
     private static final int RATE = 100;
 
-    /** The bindings a second while reads are measured. Each binding comes with a fixed number of reads. */
+    /** Bindings per second while reads are measured. Each binding is accompanied by a fixed number of reads. */
     private static final int READ_TEST_RATE = 10;
 
     private static final int READS_PER_BINDING = 20;
@@ -56,7 +59,10 @@ public final class MemberBench implements Callable<Integer> {
     private static final int WARM_UP_SECONDS = 20;
     private static final int LATENCY_SECONDS = 60;
 
-    /** The rate for each service while latencies are measured. The machine must have time left, or the figures show only its overload. */
+    /**
+     * The request rate per service while latencies are measured. It must leave spare CPU, or the results would reflect
+     * only overload.
+     */
     private static final int LATENCY_RATE = 15;
 
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofMinutes(15);
@@ -84,7 +90,7 @@ public final class MemberBench implements Callable<Integer> {
     private final ObjectMapper mapper = new ObjectMapper();
     private final Map<String, Object> results = new LinkedHashMap<>();
 
-    /** Prints the figures. */
+    /** Runs the benchmark and prints the results. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new MemberBench()).execute(arguments));
     }
@@ -137,7 +143,7 @@ public final class MemberBench implements Callable<Integer> {
                     throw new IllegalStateException("the service's clients", e);
                 }
             });
-            // Both kinds of clients are to see the same time.
+            // Wait for the service's clients to start, so that the direct clients cover the same period.
             MemberFleet.awaitLedger(ledger, 1, clients);
             try (WriteWorkload direct = WriteWorkload.start(
                     fleet.cluster().dns().writeTarget(),
@@ -230,8 +236,8 @@ public final class MemberBench implements Callable<Integer> {
     }
 
     /**
-     * Runs transactions as {@code sysbench oltp_write_only} makes them: two updates, a delete and an insert. Returns the server's
-     * processor time, in s.
+     * Runs transactions like those of {@code sysbench oltp_write_only}: two updates, a delete and an insert. Returns
+     * the server's CPU time in seconds.
      */
     private static double measureTransactions(SqlServer primary, int count) throws IOException, SQLException {
         try (Connection connection = primary.connectAsRoot();
@@ -257,7 +263,7 @@ public final class MemberBench implements Callable<Integer> {
         }
     }
 
-    /** The number of successful operations in a ledger. Clients unbind some accounts again, which is as much work as binding them. */
+    /** The number of successful operations in a ledger. Includes unbinds, which cost as much as binds. */
     private static int countSuccesses(Path ledger) throws IOException {
         try (Stream<String> lines = Files.lines(ledger)) {
             return (int)
@@ -276,7 +282,8 @@ public final class MemberBench implements Callable<Integer> {
             throws IOException, SQLException, InterruptedException {
         int maxShards = shards.stream().mapToInt(Integer::intValue).max().orElse(0);
         for (SqlServer server : fleet.cluster().servers().sqlGroup().servers()) {
-            // The testkit's settings suit a few tables: each statement would have to reopen its table.
+            // The testkit's cache sizes are too small for this many tables: each statement would have to reopen its
+            // table.
             server.executeAsRoot(
                     "SET GLOBAL table_definition_cache=20000",
                     "SET GLOBAL table_open_cache=20000",
@@ -296,7 +303,7 @@ public final class MemberBench implements Callable<Integer> {
                 openTables(fleet.primary(), shards.get(i));
             }
             awaitReplicas(fleet);
-            // The first makes the connections, and lets Java compile.
+            // The warm-up run opens the connections and triggers JIT compilation.
             List<JsonNode> unused = runLoads(fleet, workDir, WARM_UP_SECONDS);
             List<JsonNode> reports = runLoads(fleet, workDir, LATENCY_SECONDS);
             for (int i = 0; i < shards.size(); i++) {
@@ -317,7 +324,7 @@ public final class MemberBench implements Callable<Integer> {
     }
 
     /**
-     * Waits until the replicas have created all tables. They create them one after the other, which keeps the processors busy for
+     * Waits until the replicas have created all tables. They apply the DDL serially, which keeps the CPUs busy for
      * minutes.
      */
     private static void awaitReplicas(MemberFleet fleet) throws IOException, SQLException {
@@ -336,7 +343,9 @@ public final class MemberBench implements Callable<Integer> {
         }
     }
 
-    /** Uses every table once. A server reads a table's definition at its first use, and all tables of a working shard are in use. */
+    /**
+     * Queries every table once. The server loads a table's definition on first use, which should not count as latency.
+     */
     private static void openTables(SqlServer primary, int count) throws SQLException {
         List<String> statements = new ArrayList<>();
         for (int i = 0; i < count; i++) {
@@ -361,7 +370,7 @@ public final class MemberBench implements Callable<Integer> {
                             throw new IllegalStateException("clients of " + url, e);
                         }
                     },
-                    // The common pool may have too few threads for all at once.
+                    // Use one thread per load, because the common pool may be too small to run them all concurrently.
                     task -> new Thread(task, "clients").start()));
         }
         return futures.stream().map(CompletableFuture::join).toList();

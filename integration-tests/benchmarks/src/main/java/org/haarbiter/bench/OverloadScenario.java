@@ -36,8 +36,9 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 
 /**
- * A benchmark of groups that share one machine with their masters, their clients and other work. Redis Sentinel manages two more groups of
- * Redis servers, which get the same treatment. A service manager starts an ended server again after a second. One thread.
+ * Runs groups on one overloaded machine, together with their masters, clients and background load. For comparison,
+ * Redis Sentinel manages two additional Redis groups under the same faults. Exited servers are restarted after one
+ * second, as by a service manager. Not thread-safe.
  */
 final class OverloadScenario implements AutoCloseable {
     static final List<Integer> DOWN_AFTER_MILLIS = List.of(1_000, 5_000);
@@ -51,20 +52,22 @@ final class OverloadScenario implements AutoCloseable {
     private static final long POLL_NANOS = 100_000_000;
     private static final long RESTART_NANOS = 1_000_000_000;
 
-    /** Matches the level and logger of a log line: the only warning of {@link ExitHandler} is that it kills the server. */
+    /**
+     * Matches the log line for a server killed by its agent, which is the only warning that {@link ExitHandler} logs.
+     */
     private static final Pattern AGENT_KILL = Pattern.compile(" WARN\\w* \\S*" + ExitHandler.class.getSimpleName());
 
-    /** The longest time from a kill to its switch. A later switch has nothing to do with the kill. */
+    /** A switch that starts later than this after a kill is not attributed to the kill. */
     private static final long MAX_SWITCH_DELAY_MILLIS = 30_000;
 
     /**
      * The parameters of the benchmark.
      *
-     * @param engine the engine of the first group, which has four members and whose clients never rest
+     * @param engine the engine of the first group, which has four members and the main write load
      * @param extraEngine the engine of the other groups, which have three members each
      * @param groups the total number of groups
      * @param profile the timing profile of masters and agents
-     * @param rate writes a second to the first group
+     * @param rate writes per second to the first group
      */
     record Spec(
             TestClusterSpec.Engine engine, TestClusterSpec.Engine extraEngine, int groups, String profile, int rate) {}
@@ -72,11 +75,11 @@ final class OverloadScenario implements AutoCloseable {
     /**
      * The outcome of the benchmark under one HA system.
      *
-     * @param primariesKilled primaries that were killed for the benchmark
-     * @param needlessSwitches switches that followed none of these kills
-     * @param killedByAgents servers that the HA system has killed
-     * @param leaderChanges changes of the masters' leader
-     * @param downGroups groups that took no write again, though everything was over
+     * @param primariesKilled primaries killed by the benchmark
+     * @param needlessSwitches switches not caused by one of these kills
+     * @param killedByAgents servers killed by the HA system
+     * @param leaderChanges leader changes among the masters
+     * @param downGroups groups that did not become writable again after the load and faults ended
      * @param maxOutageMillis the longest time without an acknowledged write, in any group
      */
     record Outcome(
@@ -150,7 +153,7 @@ final class OverloadScenario implements AutoCloseable {
         this.cluster = cluster;
     }
 
-    /** Starts everything and waits until all groups are whole. */
+    /** Starts the test cluster and the Sentinels, and waits until all groups are healthy. */
     static OverloadScenario open(Spec spec, Path workDir) throws IOException, SQLException {
         TestClusterSpec defaults = TestClusterSpec.of(spec.engine(), workDir, false);
         TestCluster cluster = TestCluster.open(defaults.withProfile(spec.profile()));
@@ -195,7 +198,10 @@ final class OverloadScenario implements AutoCloseable {
         }
     }
 
-    /** Waits until a group is whole. Many servers that start at once starve each other: one may be given up, and has to be started again. */
+    /**
+     * Waits until a group is healthy. Restarts exited servers meanwhile, because a server may be starved of CPU and
+     * killed when many start at once.
+     */
     private void awaitRecovered(LoadedGroup group) throws IOException {
         long deadline = System.nanoTime() + START_TIMEOUT.toNanos();
         GroupView view = cluster.api().group(group.name);
@@ -251,16 +257,16 @@ final class OverloadScenario implements AutoCloseable {
         }
     }
 
-    /** Lets time pass without writes and without faults. */
+    /** Runs for the given duration without writes or faults. */
     void idle(Duration duration) throws IOException {
         firstTerm = latestTerm();
         runFor(duration);
     }
 
     /**
-     * Clients write, other work keeps all processors busy, and the primary of one group after the other is killed.
+     * Starts the write load, saturates all CPUs, and kills the groups' primaries in round-robin order.
      *
-     * @param pause between two kills
+     * @param pause the interval between two kills
      */
     void overload(Duration duration, Duration pause) throws IOException {
         groups.forEach(LoadedGroup::startWriting);
@@ -277,7 +283,7 @@ final class OverloadScenario implements AutoCloseable {
         }
     }
 
-    /** Kills a group's primary, but only while the group can survive that: a replica must be there. */
+    /** Kills a group's primary, unless a server is already down or too few members are healthy for a failover. */
     private void killPrimary(LoadedGroup group) {
         Optional<DatabaseServer> writer = group.writer();
         long aliveCount = group.servers.stream().filter(DatabaseServer::isAlive).count();
@@ -295,13 +301,14 @@ final class OverloadScenario implements AutoCloseable {
             return true;
         }
         GroupView view = cluster.api().group(group.name);
-        // The primary, and two who could take over: on an overloaded machine a group is rarely fully recovered.
+        // Require only three healthy members (the primary and two candidates): under overload a group is rarely fully
+        // recovered.
         return view != null
                 && view.phase().equals("steady")
                 && view.members().stream().filter(MemberView::healthy).count() > 2;
     }
 
-    /** Starts busy processes and builds. A compiler's run takes files, memory and processors, and then begins again. */
+    /** Starts one busy loop per CPU, and a repeated javac build that adds file I/O and memory pressure. */
     private void startBusyProcesses(Duration duration) throws IOException {
         String loopPrefix = "while [ $SECONDS -lt " + duration.toSeconds() + " ]; do ";
         Path home = Checkout.root();
@@ -333,7 +340,7 @@ final class OverloadScenario implements AutoCloseable {
         pollGroups();
     }
 
-    /** Starts servers that have ended, as a service manager does. */
+    /** Restarts exited servers after a delay, as a service manager would. */
     private void restartExitedServers() throws IOException {
         long now = System.nanoTime();
         for (LoadedGroup group : groups) {
@@ -347,7 +354,7 @@ final class OverloadScenario implements AutoCloseable {
         }
     }
 
-    /** Records the switches while the log still shows them, and has members rebuilt that hold unacknowledged writes. */
+    /** Records switches before they drop out of the audit log, and rebuilds members with errant transactions. */
     private void pollGroups() throws IOException {
         for (LoadedGroup group : groups) {
             if (!group.isManagedByArbiter()) {

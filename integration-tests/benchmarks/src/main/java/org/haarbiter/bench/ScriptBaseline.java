@@ -29,10 +29,10 @@ import org.haarbiter.testkit.cluster.TestCluster;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A baseline like a script that an operator could write for one group on one machine. It has sessions open with all servers, and switches
- * as soon as the primary's process ends. It asks no quorum, grants no lease, keeps no log, and publishes nothing in the DNS. Two
- * such scripts would make two writers. So its time is the time that servers, clients and machine take. Any time beyond that is an
- * arbiter's own.
+ * A minimal failover script for one group on one machine, used as a baseline. It keeps connections to all servers, and
+ * fails over as soon as the primary's process exits. It has no quorum, leases, log or DNS updates, so two instances
+ * would cause split brain. Its failover time is the lower bound set by the servers, clients and machine; any time above
+ * that is the arbiter's overhead.
  */
 final class ScriptBaseline implements HaSystem, AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -47,7 +47,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
     private volatile @Nullable String failure;
     private long epoch = 1_000;
 
-    /** A server with its engine. Commands have a thread of their own, and probes run on another thread. */
+    /** A server and its engine. Commands run on a dedicated thread, separate from the probes. */
     private static final class Node {
         final DatabaseServer server;
         final Engine engine;
@@ -68,7 +68,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         }
     }
 
-    /** A command of the engine. */
+    /** An operation to run on an engine. */
     private interface EngineCommand<T> {
         @Nullable
         T execute(Engine engine) throws EngineException;
@@ -227,7 +227,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
         });
     }
 
-    /** Brings the failed server back as a replica. If it has errant transactions, it gets a copy of the primary's data. */
+    /** Restarts the failed server as a replica, and rebuilds it from the primary if it has errant transactions. */
     void heal(String failedServer) throws IOException {
         Node restarted = node(failedServer);
         Node primaryNode = node(primary);

@@ -22,7 +22,10 @@ import org.haarbiter.testkit.cluster.WorkDirectories;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** The kills of {@link MassFailureBench}, for three Redis Sentinels that keep groups of a primary and one replica. */
+/**
+ * Runs the kill scenario of {@link MassFailureBench} against three Redis Sentinels. Each group has a primary and one
+ * replica.
+ */
 final class SentinelMassFailure implements AutoCloseable {
     private static final String HOST = "127.8.3.1";
     private static final int FIRST_PORT = 20_000;
@@ -36,7 +39,7 @@ final class SentinelMassFailure implements AutoCloseable {
 
     private SentinelMassFailure() {}
 
-    /** Prints how long each failed group was without writes, and how many still were when the time was up. */
+    /** Prints the write outages of the failed groups, and how many groups were still down at the timeout. */
     static void run(int groups, int downAfterMillis) throws IOException, InterruptedException {
         try (SentinelMassFailure scenario = new SentinelMassFailure()) {
             scenario.start(groups, downAfterMillis, WorkDirectories.createTemporary("ha-arbiter-sentinel-"));
@@ -49,7 +52,7 @@ final class SentinelMassFailure implements AutoCloseable {
         List<SentinelProcess.MonitoredGroup> monitored = new ArrayList<>();
         for (int i = 0; i < 2 * groups; i++) {
             Path directory = Files.createDirectories(workDir.resolve("r" + i));
-            // Idle servers are to take as little as they can from the Sentinels.
+            // Minimize the CPU time that idle servers take from the Sentinels.
             String settings =
                     "bind %s%nport %d%ndir %s%nsave \"\"%nhz 1%nprotected-mode no%nrepl-diskless-sync-delay 0%nreplica-announce-ip %s%n"
                                     .formatted(HOST, FIRST_PORT + i, directory, HOST)

@@ -16,7 +16,10 @@ import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Measures how long it takes until all groups take writes again, after a site with their primaries and the masters' leader is lost. */
+/**
+ * Measures the time until all groups are writable again after losing the site that hosts their primaries and the
+ * leader.
+ */
 @Command(
         name = "site",
         mixinStandardHelpOptions = true,
@@ -36,7 +39,7 @@ public final class SiteLossBench implements Callable<Integer> {
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
-    /** Exits with 0 when every group took writes again. */
+    /** Exits with 0 if every group becomes writable again. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new SiteLossBench()).execute(arguments));
     }

@@ -32,7 +32,10 @@ import org.xbill.DNS.SOARecord;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
-/** A real BIND and a real Knot copy the zone from the embedded server and follow its changes. */
+/**
+ * Checks that real BIND, Knot and PowerDNS secondaries transfer the zone from the embedded DNS server and pick up its
+ * changes.
+ */
 final class ZoneTransferCheck {
 
     private static final String SECRET = "aGEtYXJiaXRlciB0cmlhbHMgb25seSwgbm8gcmVhbCBrZXk=";
@@ -43,7 +46,7 @@ final class ZoneTransferCheck {
 
     private ZoneTransferCheck() {}
 
-    /** Runs the benchmark, and reports each check's name with its failure, or with null. */
+    /** Runs the checks, and passes each check's name and failure message (null on success) to the callback. */
     static void run(Path workDir, BiConsumer<String, @Nullable String> check) throws IOException {
         HostPort primary = DnsServerUnderTest.freeAddress();
         HostPort bind = DnsServerUnderTest.freeAddress();
@@ -101,7 +104,7 @@ final class ZoneTransferCheck {
             check.accept(
                     "the changes were transferred incrementally (IXFR)",
                     extraFullTransfers == 0 ? null : extraFullTransfers + " further full transfers (must be none)");
-            // By itself, and last: it copies the whole zone at each change.
+            // Start PowerDNS after the IXFR check, because it does a full transfer for every change.
             Secondary powerDnsSecondary = powerDns(workDir.resolve("powerdns-secondary"), powerDns, primary);
             secondaries.add(powerDnsSecondary);
             powerDnsSecondary.process().start();
@@ -160,7 +163,7 @@ final class ZoneTransferCheck {
             }
             return -1;
         } catch (IOException e) {
-            return -1; // it starts: whoever waits asks again, and tells its log at the end
+            return -1; // still starting; the caller retries until its timeout
         }
     }
 

@@ -36,16 +36,19 @@ import picocli.CommandLine.Option;
         description = "Injects a fault into a real primary and shows the failover.")
 public final class Demo implements Callable<Integer> {
     private static final int WRITES_PER_SECOND = 1_000;
-    /** The write rate for clusters. All nodes share this machine's processors with the client. */
+    /** The write rate for Elasticsearch. It is low because all nodes share this machine's CPUs with the client. */
     private static final int DOCUMENTS_PER_SECOND = 100;
 
-    /** How long a write waits for replicas: far more than a working replica takes, and less than the client's limit for an answer. */
+    /**
+     * The timeout of Redis {@code WAIT}: far above a healthy replica's latency, and below the client's response
+     * timeout.
+     */
     private static final int WAIT_MILLIS = 500;
 
-    /** How often a demo that is kept looks for the file that asks for repairs. */
+    /** How often the demo checks for the repair file when run with {@code --keep}. */
     private static final int REPAIR_POLL_MILLIS = 500;
 
-    /** The product's default timing profile: the demo shows what a user gets. */
+    /** The default timing profile, so that the demo shows out-of-the-box behavior. */
     private static final String PROFILE = "normal";
 
     private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
@@ -76,7 +79,7 @@ public final class Demo implements Callable<Integer> {
     @Option(names = "--keep", description = "leave everything running until Ctrl-C")
     private boolean keep;
 
-    /** Reads an engine's name. */
+    /** Parses an engine name. */
     public static final class EngineConverter implements CommandLine.ITypeConverter<TestClusterSpec.Engine> {
         @Override
         public TestClusterSpec.Engine convert(String value) {
@@ -84,7 +87,7 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-    /** Reads a fault's name. */
+    /** Parses a fault name. */
     public static final class FaultConverter implements CommandLine.ITypeConverter<Fault> {
         @Override
         public Fault convert(String value) {
@@ -92,7 +95,10 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-    /** Exits with 0 when a switch was seen that lost nothing. */
+    /**
+     * Exits with 0 if the failover had no split brain and lost no acknowledged write. Lost writes are tolerated for
+     * Redis without {@code --wait}.
+     */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new Demo()).execute(arguments));
     }
@@ -134,13 +140,13 @@ public final class Demo implements Callable<Integer> {
 
     /** Prints why the demo has failed; returns the exit code. */
     static int reportFailure(Exception e) {
-        // What follows in the message are logs, which are kept.
+        // Print only the first line. The rest is log output, which is saved separately.
         String cause = String.valueOf(e.getMessage()).lines().findFirst().orElse(e.toString());
         System.err.println("==> the demo has failed: " + cause);
         return 1;
     }
 
-    /** Keeps the logs if the demo didn't end well; returns the exit code. */
+    /** Saves the logs if the demo failed, and returns the exit code. */
     static int finish(int exitCode, Path workDir) throws IOException {
         if (exitCode != 0) {
             Path logs = WorkDirectories.saveLogs(workDir, Files.createTempDirectory("ha-arbiter-demo-logs-"));
@@ -156,8 +162,8 @@ public final class Demo implements Callable<Integer> {
             DatabaseServer primary = cluster.awaitPrimary(START_TIMEOUT);
             log("the group was adopted: " + primary.name() + " (" + primary.address() + ") is primary, and "
                     + cluster.dns().writeName() + " points to it");
-            // Its replicas are on their way to it, and a cluster isn't promoted before it was compared with the
-            // primary.
+            // Wait for the replicas to connect. An Elasticsearch cluster cannot be promoted until it has been compared
+            // with the primary.
             cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
             cluster.api().awaitStable();
             hactl(cluster, "status");
@@ -205,12 +211,12 @@ public final class Demo implements Callable<Integer> {
         return waitReplicas == 0 ? cluster.servers().dataClient() : DataClient.redisWithWait(waitReplicas, WAIT_MILLIS);
     }
 
-    /** True if a client with this engine and wait was never promised that acknowledged writes stay. */
+    /** True if acknowledged writes have no durability guarantee, which is the case for Redis without {@code WAIT}. */
     public static boolean mayLoseWrites(TestClusterSpec.Engine engine, int waitReplicas) {
         return engine == TestClusterSpec.Engine.REDIS && waitReplicas == 0;
     }
 
-    /** The mistake in {@code --wait}; empty if there is none. */
+    /** Returns the error message for an invalid {@code --wait}; empty if the value is valid. */
     public static Optional<String> validateWait(TestClusterSpec.Engine engine, int waitReplicas) {
         if (waitReplicas < 0) {
             return Optional.of("--wait: " + waitReplicas + " (must be 0 or more)");
@@ -258,7 +264,10 @@ public final class Demo implements Callable<Integer> {
         HactlRunner.run(cluster, arguments);
     }
 
-    /** Never returns: the testkit's own shutdown hooks end the processes. A file asks for repairs, since the demo may run in the background. */
+    /**
+     * Keeps the test cluster running until the JVM exits and the testkit's shutdown hooks stop it. Repairs are
+     * triggered by creating a file, because the demo may run in the background.
+     */
     private static void keepRunning(TestCluster cluster, Path repairFile) throws IOException, InterruptedException {
         log("everything is left running until Ctrl-C. In another terminal you can try:");
         System.out.println("      export HA_MASTERS=" + cluster.api().addresses());

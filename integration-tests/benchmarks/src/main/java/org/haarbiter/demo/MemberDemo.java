@@ -30,7 +30,7 @@ public final class MemberDemo implements Callable<Integer> {
     private static final int SECONDS = 20;
     private static final String LOST_SITE = "south";
 
-    /** The searches a second of the caller "orders". */
+    /** Searches per second by the caller "orders". */
     private static final int ORDERS_RATE = 2;
 
     private static final int FLOOD_RATE = 20;
@@ -39,19 +39,22 @@ public final class MemberDemo implements Callable<Integer> {
 
     /** The target of the fault. */
     enum Target {
-        /** SIGKILL of the server that takes the members' writes. */
+        /** SIGKILL of the member database's primary. */
         KILL,
-        /** SIGSTOP of the server that takes the members' writes. */
+        /** SIGSTOP of the member database's primary. */
         HANG,
-        /** The host of the server that takes the members' writes is cut off from everything. Needs root. */
+        /** Partitions the host of the member database's primary from all other hosts. Requires root. */
         PARTITION,
-        /** The site with the members' primary, a master, a cache and a search cluster is cut off. Needs root. */
+        /**
+         * Partitions the site that hosts the member database's primary, a master, a cache and a search cluster.
+         * Requires root.
+         */
         SITE,
         /** SIGKILL of the primary of the cache that the service reads. */
         REDIS,
-        /** SIGKILL of the broker that takes messages. */
+        /** SIGKILL of the RocketMQ master broker. */
         BROKER,
-        /** SIGKILL of the search cluster that the service asks. */
+        /** SIGKILL of the Elasticsearch cluster that the service queries. */
         ELASTICSEARCH
     }
 
@@ -65,7 +68,7 @@ public final class MemberDemo implements Callable<Integer> {
     @Option(names = "--keep", description = "leave everything running until Ctrl-C")
     private boolean keep;
 
-    /** Reads a fault's name. */
+    /** Parses a fault name. */
     static final class TargetConverter implements CommandLine.ITypeConverter<Target> {
         @Override
         public Target convert(String value) {
@@ -73,7 +76,7 @@ public final class MemberDemo implements Callable<Integer> {
         }
     }
 
-    /** Exits with 0 if everything that clients were told is true. */
+    /** Exits with 0 if the load completes and the stored data matches every response that the clients received. */
     public static void main(String[] arguments) {
         System.exit(new CommandLine(new MemberDemo()).execute(arguments));
     }
@@ -102,9 +105,9 @@ public final class MemberDemo implements Callable<Integer> {
     }
 
     /**
-     * Injects the fault into the target, and returns its name.
+     * Injects the fault, and returns the name of its target.
      *
-     * @param broker the broker to kill; null if the target is something else
+     * @param broker the broker to kill; null if the target is not a broker
      */
     private String injectFault(MemberFleet fleet, @Nullable ChildProcess broker) throws IOException {
         if (broker != null) {
@@ -145,7 +148,7 @@ public final class MemberDemo implements Callable<Integer> {
         }
         fleet.cluster().api().awaitStable();
         HactlRunner.run(fleet.cluster(), "status");
-        // Beside the load it would take as long to ask as the load lasts.
+        // Look up the master broker first: under load, the lookup would take as long as the load itself.
         ChildProcess broker = fault == Target.BROKER ? fleet.brokers().awaitMaster() : null;
         Demo.log("clients bind " + MemberFleet.RATE + " accounts a second and read twice as many members, for "
                 + SECONDS + " s, at " + fleet.url());

@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.PriorityQueue;
 
-/** Virtual time: a schedule of events, whose order depends only on what was put in. */
+/** A deterministic event queue in virtual time. Events run in time order, and ties run in insertion order. */
 final class EventQueue {
     private record Event(long atNanos, long sequence, Runnable action) implements Comparable<Event> {
         @Override
@@ -26,9 +26,9 @@ final class EventQueue {
     private long count;
 
     /**
-     * Creates a timeline.
+     * Creates an empty queue.
      *
-     * @param keepTrace true to keep the full trace, not only its end
+     * @param keepTrace true to keep the full trace instead of only the most recent entries
      */
     EventQueue(boolean keepTrace) {
         this.keepTrace = keepTrace;
@@ -46,7 +46,7 @@ final class EventQueue {
         events.add(new Event(now + Math.max(0, nanos), sequence++, action));
     }
 
-    /** Runs the next event; false where none is left before the end. */
+    /** Runs the next event. Returns false, and advances the clock to {@code endNanos}, if no event is due by then. */
     boolean step(long endNanos) {
         Event next = events.peek();
         if (next == null || next.atNanos() > endNanos) {

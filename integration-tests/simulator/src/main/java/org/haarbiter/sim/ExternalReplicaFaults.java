@@ -5,20 +5,20 @@ import org.haarbiter.common.model.ReplicaConnections.Connection;
 import org.haarbiter.master.core.state.Group;
 
 /**
- * Connects a replica without an agent to a SQL primary for a while. Most of them acknowledge commits, often while members are cut off
- * from the primary, and the primary or the masters often die shortly before or after the client leaves. These faults have their own
- * random stream.
+ * Temporarily connects unmanaged replicas (without an agent) to a SQL primary. Most are semi-sync and acknowledge
+ * commits, often while the managed replicas are partitioned from the primary. The primary or the masters are often
+ * killed around the time of the disconnect. These faults have their own random stream.
  */
 final class ExternalReplicaFaults {
-    /** An outsider acknowledges sooner than most members. */
+    /** The ack delay of an unmanaged replica, shorter than that of most members. */
     static final long ACK_DELAY_NANOS = 300_000;
 
     private static final String SEMI_SYNC_HOST = "unmanaged-sync-replica";
 
-    /** One connection of a client that is no member. */
+    /** One replication connection from outside the group. */
     record ExternalReplica(int number, boolean semiSync) {
         Connection connection() {
-            // Every other one is a binlog consumer that gives no identity.
+            // Every second connection is a binlog consumer that reports no server identity.
             return new Connection(
                     number % 2 == 0 ? "" : "unmanaged-" + number,
                     semiSync ? SEMI_SYNC_HOST : "unmanaged-async-replica");
@@ -36,7 +36,7 @@ final class ExternalReplicaFaults {
         this.random = random;
     }
 
-    /** True if the report lists an outsider that acknowledges. */
+    /** True if the report lists an unmanaged semi-sync replica. */
     static boolean showsExternalSyncReplica(MemberReport report) {
         return report.ackStatus().replicas().connections().stream()
                 .anyMatch(connection -> connection.address().equals(SEMI_SYNC_HOST));
@@ -63,7 +63,7 @@ final class ExternalReplicaFaults {
             cutOffReplicas(primary, random.percent(70) ? 100 : 50);
         }
         int connectedMillis = 20 + random.nextInt(1_500);
-        // Also after the faults have ended: the group must then become ready again without an operator.
+        // Disconnect even after the faults have healed: the group must then recover without an operator.
         world.eventQueue.schedule(connectedMillis * 1_000_000L, () -> {
             world.eventQueue.log(external + " leaves " + primary.name);
             primary.disconnectExternalReplica();
@@ -79,7 +79,7 @@ final class ExternalReplicaFaults {
         }
     }
 
-    /** Cuts the primary off from each replica with this probability, for up to four seconds. */
+    /** Partitions the primary from each replica with the given probability, for up to four seconds. */
     private void cutOffReplicas(SimServer primary, int percent) {
         for (SimServer replica : primary.group.servers) {
             if (replica != primary && random.percent(percent)) {

@@ -12,7 +12,7 @@ import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 
-/** Injects faults into the world, and heals them. */
+/** Injects faults into the simulation, and heals them. */
 final class FaultInjector {
     private final World world;
     private final SeededRandom random;
@@ -22,7 +22,7 @@ final class FaultInjector {
         this.random = random;
     }
 
-    /** Injects a fault now and then until the end. Compound faults are as common as single faults. */
+    /** Injects single and compound faults at random intervals until {@code endNanos}. */
     void injectUntil(long endNanos) {
         world.eventQueue.schedule(random.percent(40) ? random.millis(0, 60) : random.millis(100, 1_800), () -> {
             if (world.eventQueue.now() < endNanos) {
@@ -33,8 +33,8 @@ final class FaultInjector {
     }
 
     /**
-     * Injects mishaps that operators and applications cause on healthy servers: a replica's own statement, or an error that stops an
-     * applier for good. They use a random source of their own, so that other faults stay where they were.
+     * Injects errant transactions and permanent applier errors on otherwise healthy servers. Uses a separate random
+     * stream, so that a seed's other faults are unchanged.
      */
     void injectReplicaErrors(SeededRandom rng, long endNanos) {
         if (!rng.percent(30)) {
@@ -57,7 +57,7 @@ final class FaultInjector {
         }
     }
 
-    /** Cuts a primary off from its replicas until the network heals, while the masters reach all of them. */
+    /** Partitions a primary from its replicas until the network heals. The masters can still reach all members. */
     void isolatePrimary(SeededRandom rng, long endNanos) {
         world.checksConnectivity = true;
         SimGroup group = world.groups.get(rng.nextInt(world.groups.size()));
@@ -79,7 +79,9 @@ final class FaultInjector {
         });
     }
 
-    /** A site is lost while groups move and others have faults of their own, and leader after leader dies in the middle of it. */
+    /**
+     * Takes down a site and then kills successive leaders, while some groups are being moved and others lose servers.
+     */
     void injectMassFailure(long endNanos) {
         int endMillis = (int) (endNanos / 1_000_000);
         schedule(3_000, 4_000, () -> {
@@ -174,7 +176,7 @@ final class FaultInjector {
         }
     }
 
-    /** Injects a fault that hits many groups at once. */
+    /** Injects a fault that affects many groups at once. */
     private void injectFleetFault() {
         SimMaster leader = world.leader();
         boolean resets = random.percent(50);
@@ -226,7 +228,7 @@ final class FaultInjector {
         });
     }
 
-    /** Injects several faults, each at the worst moment. Single faults find such cases too rarely. */
+    /** Injects a sequence of faults with worst-case timing, which independent random faults would rarely produce. */
     private void injectCompound(SimGroup group) {
         Group committed = world.committed(group);
         SimMaster leader = world.leader();
@@ -273,7 +275,7 @@ final class FaultInjector {
         }
     }
 
-    /** Kills all masters for longer than a lease. Something else may go wrong meanwhile. */
+    /** Kills all masters for longer than a lease, and may inject further faults meanwhile. */
     private void killAllMasters(SimGroup group, SimServer primary, SimServer other) {
         world.eventQueue.log("compound: all masters are down");
         long downtime = random.millis(1_200, 4_500);
@@ -285,7 +287,7 @@ final class FaultInjector {
         }
     }
 
-    /** Cuts the primary off from the masters, while its peers let it go on. Something else goes wrong meanwhile. */
+    /** Partitions the primary from the masters, so that it depends on peer leases, and then injects further faults. */
     private void cutPrimaryFromMasters(SimGroup group, SimServer primary, SimServer other) {
         world.eventQueue.log("compound: " + primary.name + " reaches only its peers");
         for (SimMaster master : world.masters) {
@@ -307,7 +309,10 @@ final class FaultInjector {
         }
     }
 
-    /** Cuts off a primary that runs on a lease from its peers, now from the peers too, while another member is promoted. */
+    /**
+     * Partitions the primary from the masters, and later from the peers that renew its lease, while an operator
+     * promotes another member.
+     */
     private void expirePeerLease(SimGroup group, SimServer primary, SimServer other) {
         world.eventQueue.log("compound: " + primary.name + " reaches only its peers, and is then isolated");
         for (SimMaster master : world.masters) {
@@ -350,7 +355,7 @@ final class FaultInjector {
         });
     }
 
-    /** Restarts the primary's agent cleanly while the primary is cut off, or is being opened. */
+    /** Restarts the primary's agent gracefully while the primary is partitioned or being promoted. */
     private void restartIsolatedAgent(SimGroup group, SimServer primary) {
         world.eventQueue.log("compound: the agent of " + primary.name + " is restarted while it is isolated");
         if (random.percent(30)) {
@@ -381,7 +386,7 @@ final class FaultInjector {
         }
     }
 
-    /** One replica alone holds what was acknowledged last; it dies, and then the primary. */
+    /** Lets only one replica receive the latest acknowledged writes, then kills that replica and the primary. */
     private void killOnlyUpToDateReplica(SimGroup group, SimServer primary, SimServer upToDate) {
         world.eventQueue.log("compound: only " + upToDate.name + " keeps up with " + primary.name + ", and both die");
         boolean cut = random.percent(30);
@@ -401,7 +406,10 @@ final class FaultInjector {
         });
     }
 
-    /** One follower comes back and more acknowledgements are asked for, while one alone holds what was acknowledged last. */
+    /**
+     * Lets a replica rejoin, which raises the required acks, while only one replica has the latest acknowledged writes.
+     * Then kills that replica and the primary.
+     */
     private void failWhileRaisingAcks(SimGroup group, SimServer primary, SimServer rejoining) {
         if (rejoining == primary) {
             return;
@@ -419,7 +427,7 @@ final class FaultInjector {
         });
         schedule(1_500, 1_900, () -> world.network.setDelay(primary.name, rejoining.name, random.millis(100, 900)));
         if (random.percent(40)) {
-            // It says how many have come, and isn't told to wait for them.
+            // The primary's agent can still report the rejoined replica, but does not receive the raised ack count.
             schedule(1_200, 1_900, () -> {
                 for (SimMaster master : world.masters) {
                     world.network.cut(master.name, primary.name, false);
@@ -432,7 +440,9 @@ final class FaultInjector {
         });
     }
 
-    /** An operator asks for a switch while the primary hangs. Then the primary is cut off from the masters, and resumes. */
+    /**
+     * Requests a switchover while the primary is hung. The primary is then partitioned from the masters, and resumes.
+     */
     private void hangDuringDrain(SimGroup group, SimServer primary, SimServer other) {
         world.eventQueue.log("compound: " + primary.name + " hangs, is drained, is partitioned, and resumes");
         hang(primary, random.millis(1_300, 3_500));
@@ -448,7 +458,7 @@ final class FaultInjector {
         });
     }
 
-    /** Delays the leader's answers, so that they are still under way when the primary is cut off. */
+    /** Delays the masters' responses, so that they are still in flight when the primary is partitioned. */
     private void delayResponses(SimServer primary) {
         world.eventQueue.log("compound: responses to " + primary.name + " arrive late, and it is partitioned");
         for (SimMaster master : world.masters) {
@@ -461,7 +471,9 @@ final class FaultInjector {
         });
     }
 
-    /** The primary and a replica are kept from a switch, each alone, and come back together. */
+    /**
+     * Isolates the primary and one replica separately, so that both miss a failover, and then reconnects them together.
+     */
     private void isolatePrimaryAndReplica(SimServer primary, SimServer replica) {
         if (replica == primary) {
             return;
@@ -491,7 +503,7 @@ final class FaultInjector {
         }
     }
 
-    /** The primary is cut off while the leadership moves, and an operator asks for a switch at once. */
+    /** Partitions the primary during a leader change, while an operator requests a promotion. */
     private void failDuringLeaderTransfer(SimGroup group, SimServer primary, SimMaster leader, SimServer other) {
         world.eventQueue.log("compound: " + primary.name + " is partitioned while " + leader.name + " switches over");
         if (random.percent(50)) {
@@ -519,7 +531,7 @@ final class FaultInjector {
         }
     }
 
-    /** Every replica loses its connection and comes back, and the primary dies soon after. */
+    /** Drops all replication connections up to three times, and kills the primary around the last drop. */
     private void dropReplicaConnections(SimGroup group, SimServer primary) {
         world.eventQueue.log("compound: replicas of " + primary.name + " reconnect, and then it dies");
         int rounds = 1 + random.nextInt(3);
@@ -529,7 +541,10 @@ final class FaultInjector {
         schedule(150 * (rounds - 1) + 20, 150 * rounds + 50, () -> kill(primary));
     }
 
-    /** A candidate that still applies is cut off, and an operator asks for another candidate. The first must not open when it is done. */
+    /**
+     * Partitions a candidate that is still applying its backlog, while an operator promotes another member. The first
+     * candidate must not become writable when it catches up.
+     */
     private void isolateLaggingCandidate(SimGroup group, SimServer primary) {
         world.eventQueue.log("compound: each replica of " + primary.name + " applies slowly and will be partitioned");
         for (SimServer server : group.servers) {
@@ -593,7 +608,10 @@ final class FaultInjector {
         });
     }
 
-    /** The leader and the primary reach only each other. The leader goes on answering, while another master is elected. */
+    /**
+     * Partitions the leader from the other masters, and lets the primary reach only the leader. The deposed leader
+     * keeps responding while another master is elected.
+     */
     private void isolateLeaderWithPrimary(SimServer primary, SimMaster leader) {
         world.eventQueue.log(
                 "compound: " + leader.name + " is deposed, and only " + primary.name + " still reaches it");
@@ -606,7 +624,7 @@ final class FaultInjector {
         }
     }
 
-    /** A replica restarts. No master can reach the replica any more, but the primary can. */
+    /** Restarts a replica and partitions it from the masters, but not from the primary. Then kills the primary. */
     private void restartReplicaWithoutMasters(SimServer primary, SimServer replica) {
         world.eventQueue.log("compound: " + replica.name + " restarts and only " + primary.name + " reaches it");
         kill(replica);
@@ -658,7 +676,8 @@ final class FaultInjector {
     /**
      * Kills an agent.
      *
-     * @param runStopHook true if the service manager runs a stop hook. Without a lossless log it always does, since nothing else would fence
+     * @param runStopHook true if the service manager runs a stop hook. With a watchdog it always does; groups that are
+     * not lossless require one, since nothing else would fence the server
      */
     void killAgent(SimAgent agent, boolean runStopHook) {
         if (!agent.isUp()) {
@@ -669,7 +688,7 @@ final class FaultInjector {
         onAgentExit(agent, runStopHook);
     }
 
-    /** Acts as the service manager does after an agent has ended in any other way than a clean stop. */
+    /** Simulates the service manager's response to an agent that crashed or was killed. */
     private void onAgentExit(SimAgent agent, boolean runStopHook) {
         SimServer server = agent.server;
         boolean hasWatchdog = world.config.hasWatchdog();
@@ -680,7 +699,8 @@ final class FaultInjector {
         }
         server.unsupervised |= !hasWatchdog;
         agent.hookPending = true;
-        // In a group that isn't lossless, watchdog, hook and fence fit into the agent's safety margin of each lease.
+        // With a watchdog, which groups that are not lossless require, the hook must fence within the lease's safety
+        // margin.
         boolean slow = !hasWatchdog && random.percent(30);
         world.eventQueue.schedule(slow ? random.millis(60, 1_500) : random.millis(1, 60), () -> {
             agent.hookPending = false;
@@ -738,7 +758,10 @@ final class FaultInjector {
         freezeAgent(agent, random.percent(40) ? random.millis(10, 80) : random.millis(50, 3_000));
     }
 
-    /** Freezes an agent. A watched agent that stands still for longer than the watchdog allows is killed, and the stop hook follows. */
+    /**
+     * Freezes an agent. If a watchdog monitors the agent and its timeout expires, the agent is killed and the stop hook
+     * runs.
+     */
     void freezeAgent(SimAgent agent, long nanos) {
         if (!agent.isUp() || agent.isFrozen()) {
             return;
@@ -814,7 +837,7 @@ final class FaultInjector {
             partition(world.sites, site, resets);
             return;
         }
-        // Servers of different groups never talk, and there are millions of such pairs.
+        // Skip the links between servers of different groups: they carry no traffic, and there are millions of them.
         TreeMap<String, String> others = new TreeMap<>(world.sites);
         forEachServer(server -> others.remove(server.name));
         for (SimGroup group : world.groups) {
@@ -856,7 +879,7 @@ final class FaultInjector {
         server.applyLagNanos = random.millis(1, random.percent(50) ? 300 : 2_000);
     }
 
-    /** Changes a server setting that the arbiter has made. */
+    /** Injects configuration drift: changes a semi-sync setting that the arbiter manages. */
     private void changeSetting(SimGroup group, SimServer server) {
         world.count("fault-config-drift");
         server.tamper(random.nextInt(3));
@@ -868,8 +891,8 @@ final class FaultInjector {
     }
 
     /**
-     * Cuts the primary's replication to all replicas. The primary goes on, because the group is bounded or somebody meddles, and then
-     * dies.
+     * Cuts replication to all replicas, lets the primary continue to commit, and then kills it. In a lossless group,
+     * semi-sync is disabled first so that commits do not block.
      */
     private void killUnreplicatedPrimary(SimGroup group, SimServer primary) {
         world.eventQueue.log("compound: no write of " + primary.name + " reaches its replicas, and it dies");
@@ -888,7 +911,10 @@ final class FaultInjector {
         });
     }
 
-    /** Changes the group's policy, but only if every server is fenced when its agent is gone. Every durability but lossless needs that. */
+    /**
+     * Changes the group's policy at random. Does nothing without a watchdog, which every durability except lossless
+     * needs to fence a server whose agent has failed.
+     */
     private void changePolicy(SimGroup group) {
         if (!world.config.hasWatchdog()) {
             return;
@@ -932,12 +958,12 @@ final class FaultInjector {
         };
         CommandOutcome outcome = world.command(command);
         if (command instanceof AdminCommand.Rebuild && outcome != null && outcome.entry() == null) {
-            // Where its agent is silent it is taken for gone; it comes back when all heals.
+            // The removal succeeds if the member's agent is unreachable. The member returns once the faults heal.
             world.command(new AdminCommand.RemoveMember(group.name, server.name, actor, "test"));
         }
     }
 
-    /** Heals all faults: every process runs, every link is fine, and nothing more goes wrong. */
+    /** Heals all faults: resumes or restarts every process, restores every link, and stops further injection. */
     void healAll() {
         heal();
         world.healed = true;

@@ -27,10 +27,10 @@ import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.jspecify.annotations.Nullable;
 
-/** Knows all that happened, and checks the invariants of the design against it. */
+/** Records the complete history of a simulation run, and checks the design's invariants against it. */
 final class InvariantChecker {
 
-    /** A broken invariant; ends the run. */
+    /** An invariant violation, which ends the run. */
     static final class Violation extends RuntimeException {
         private static final long serialVersionUID = 1L;
         final String invariant;
@@ -43,7 +43,10 @@ final class InvariantChecker {
 
     static final String EPOCH_REUSED = "2 no epoch is reused";
 
-    /** The slack on the lag bound. A position is older than the moment at which it was received, by one probe and a slow link. */
+    /**
+     * The tolerance on the lag bound. A reported position may be stale on arrival by one probe plus the delay of a slow
+     * link.
+     */
     private static final long BOUND_SLACK_MILLIS = 1_200;
 
     static final String RESTORED_PROMOTED = "25 a restored member erases no replica";
@@ -61,10 +64,13 @@ final class InvariantChecker {
         final List<Long> ackedWrites = new ArrayList<>();
         final ArrayList<AckedWrite> recentWrites = new ArrayList<>();
 
-        /** The transactions that were acknowledged while somebody kept commits from waiting, by server. */
+        /** Transactions acknowledged to clients while configuration drift had disabled semi-sync, by server. */
         final TreeMap<String, List<Long>> tamperedWrites = new TreeMap<>();
 
-        /** True if the newest primary was chosen by the proof that no replica acknowledges to the previous primary. */
+        /**
+         * True if the latest primary was selected by the lossless proof, so that no replica still sends acks to the
+         * previous primary.
+         */
         boolean losslessChoice;
 
         @Nullable
@@ -76,15 +82,18 @@ final class InvariantChecker {
         SimServer lastPromoted;
 
         long promotedEpoch;
-        /** The members that followed when the newest primary was chosen. */
+        /** The group's replicas at the time the latest primary was selected. */
         List<String> replicas = List.of();
 
-        /** The commits that somebody kept from waiting while the log said that they needn't wait, by server. */
+        /**
+         * Transactions committed while configuration drift had disabled semi-sync and the Raft log required no acks, by
+         * server.
+         */
         final TreeMap<String, List<Long>> writesWithoutAck = new TreeMap<>();
 
         /**
-         * The current primary's writes that needed the ack of a client outside the group. They become {@link #onAcknowledged} once the
-         * arbiter is bound to know of that client.
+         * The current primary's writes that depended on an ack from an unmanaged replica. They move to {@link
+         * #ackedWrites} once the arbiter must have detected that replica.
          */
         final List<Long> externallyAcked = new ArrayList<>();
 
@@ -94,34 +103,44 @@ final class InvariantChecker {
         /** Every write that a client saw acknowledged, whether or not a guarantee covered it. */
         final Set<Long> everAcked = new HashSet<>();
 
-        /** The transactions that restores have taken from a server. */
+        /** The transactions that restores have erased from a server. */
         final TreeSet<Long> erased = new TreeSet<>();
 
-        /** Those of {@link #erased} that the masters had no report of. The guarantee does not cover them. */
+        /**
+         * The subset of {@link #erased} that had not been reported to the masters. The durability guarantee does not
+         * cover it.
+         */
         final TreeSet<Long> unreported = new TreeSet<>();
 
         /**
-         * By restored replica, its erased transactions that the failed primary had not reported. They become {@link #unreported} once the
-         * replica receives again: it may then catch up with the primary's last report, and still lack them.
+         * The erased transactions that the failed primary had not reported, by restored replica. They are added to
+         * {@link #unreported} once the replica replicates again, because it can then reach the primary's last reported
+         * position without them.
          */
         final TreeMap<String, List<Long>> unreportedAfterCatchUp = new TreeMap<>();
 
-        /** True if, since a primary last opened, a candidate was chosen because all members were back and none had more. */
+        /**
+         * True if, since a primary last became writable, a candidate was selected by comparing the positions of all
+         * members.
+         */
         boolean comparedAll;
 
-        /** How long the switch had taken when the newest candidate was chosen. */
+        /** The time from the start of the switch to the selection of the latest candidate. */
         long choiceNanos;
 
         boolean lossAccepted;
         long lossEpoch;
 
-        /** Records that an operator accepts a loss from this epoch on. If a loss was accepted before, the earlier epoch counts. */
+        /**
+         * Records that an operator accepted data loss from this epoch on. An earlier acceptance that is still pending
+         * keeps its epoch.
+         */
         void acceptLoss(long epoch) {
             lossEpoch = lossAccepted ? Math.min(lossEpoch, epoch) : epoch;
             lossAccepted = true;
         }
 
-        /** The primary that agents were told for each epoch. */
+        /** The primary of each epoch, according to the goals that agents accepted. */
         final TreeMap<Long, String> primaries = new TreeMap<>();
 
         boolean diverged;
@@ -155,7 +174,9 @@ final class InvariantChecker {
         return states.isEmpty() ? ClusterState.empty() : states.get(states.size() - 1);
     }
 
-    /** Forgets the log after this index, to which all masters were restored. What servers and clients saw stays known. */
+    /**
+     * Discards the log after the index to which all masters were restored. The history of servers and clients is kept.
+     */
     void onRestored(int index) {
         while (!indexes.isEmpty() && indexes.get(indexes.size() - 1) > index) {
             indexes.remove(indexes.size() - 1);
@@ -164,7 +185,10 @@ final class InvariantChecker {
         groups.values().forEach(history -> history.switchStartNanos = Long.MAX_VALUE);
     }
 
-    /** Checks that no two agents accept different primaries for one epoch, as they would from masters that reuse it. */
+    /**
+     * Checks that no two agents accept different primaries for the same epoch, which would mean that the masters reused
+     * it.
+     */
     void onGoalAccepted(SimServer server, Goal goal) {
         String primary = goal.stamp().primary();
         String before =
@@ -177,7 +201,7 @@ final class InvariantChecker {
         }
     }
 
-    /** The member that agents were last told to be the primary. */
+    /** The primary of the highest epoch that any agent has accepted. */
     String latestPrimary(SimGroup group) {
         return history(group.name).primaries.lastEntry().getValue();
     }
@@ -222,7 +246,8 @@ final class InvariantChecker {
         if (entry instanceof PolicyEntries.RequiredAcksChanged
                 && oldGroup != null
                 && newGroup.requiredAcks() > oldGroup.requiredAcks()) {
-            // The primary was looked at before somebody kept these from waiting: nobody can have known of them.
+            // The entry is based on a probe from before semi-sync was disabled, so the leader cannot have known of
+            // these writes.
             List<Long> unnoticed = history.writesWithoutAck.remove(newGroup.primary());
             if (unnoticed != null) {
                 history.ackedWrites.removeAll(unnoticed);
@@ -266,7 +291,7 @@ final class InvariantChecker {
         }
     }
 
-    /** Records what the leader knew of the primary when it proposed an entry. */
+    /** Records the primary's latest report at the time the leader proposed an entry. */
     void onProposed(SimMaster leader, LogEntry entry) {
         Group group = world.identifiesReplicas ? leader.arbiter().state().group(entry.group()) : null;
         ReceivedReport primary =
@@ -276,7 +301,7 @@ final class InvariantChecker {
         }
     }
 
-    /** Records a write that would still be waiting without the ack of a client outside the group. */
+    /** Records a write that committed only because an unmanaged replica acknowledged it. */
     void onExternalAck(SimServer server, long transaction) {
         world.count("acked-by-unmanaged-replica");
         Group committed = latestState().group(server.group.name);
@@ -289,9 +314,9 @@ final class InvariantChecker {
     }
 
     /**
-     * Applies the guarantee for writes that an outsider acknowledged. They must survive a switch if the log or the deciding leader's
-     * latest report shows the outsider, and any later switch once the log says that the replicas have caught up with them. Only the writes
-     * of an outsider that no leader has noticed may be lost.
+     * Applies the durability guarantee to writes that an unmanaged replica acknowledged. They must survive a switch if
+     * the Raft log or the deciding leader's latest report shows that replica, and any later switch once the log records
+     * that the managed replicas have caught up. They may be lost only if no leader detected the unmanaged replica.
      */
     private void protectExternallyAcked(GroupHistory history, LogEntry entry, Group oldGroup) {
         ReceivedReport report = history.reports.remove(entry);
@@ -319,7 +344,7 @@ final class InvariantChecker {
         }
     }
 
-    /** Checks that no more groups than the limit fail over by themselves at once. A switch that takes very long no longer counts. */
+    /** Checks the concurrency limit for automatic failovers. A failover stops counting once its slot has timed out. */
     private void checkConcurrencyLimit(SwitchEntries.SwitchStarted started) {
         boolean limited = started.trigger() == Trigger.PRIMARY_DEAD
                 || started.trigger() == Trigger.PRIMARY_HUNG
@@ -339,8 +364,8 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks a leader that is about to act on a primary's silence. If many primaries are silent, a master of another site must have
-     * missed this primary too.
+     * Checks a leader that is about to fail over from an unreachable primary. In a suspected mass failure, a master in
+     * another site must also find this primary unreachable.
      */
     void checkUnreachableConfirmed(SimMaster leader, String group) {
         long now = leader.clock();
@@ -379,7 +404,10 @@ final class InvariantChecker {
                         + " others, although every master in another site receives its heartbeats");
     }
 
-    /** Records that the server's commits are made to wait again. By now the log must know which commits didn't wait. */
+    /**
+     * Records that semi-sync is enabled again after configuration drift. From now on, the durability guarantee also
+     * covers the writes committed during the drift.
+     */
     void onSemiSyncRestored(SimServer server) {
         GroupHistory history = history(server.group.name);
         Group committed = latestState().group(server.group.name);
@@ -391,7 +419,9 @@ final class InvariantChecker {
         history.writesWithoutAck.remove(server.name);
     }
 
-    /** Forgets the server's commits that were kept from waiting. They are only as safe as the meddling left them. */
+    /**
+     * Discards the writes that the server committed while semi-sync was disabled. No durability guarantee covers them.
+     */
     void discardTamperedWrites(SimServer server) {
         GroupHistory history = history(server.group.name);
         history.tamperedWrites.remove(server.name);
@@ -399,15 +429,15 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks a bounded group's loss. Every write that the new primary lacks must have been acknowledged not long before the last lost
-     * write.
+     * Checks the data loss of a bounded group: the acknowledged writes that the new primary is missing must span no
+     * more than the lag limit.
      */
     private void checkBoundedLoss(GroupHistory history, SimGroup group, SimServer server, long epoch) {
         long maxLagMillis = group.policy().maxLagMillis();
         boolean accepted = history.lossAccepted && epoch >= history.lossEpoch;
         List<AckedWrite> lost = history.recentWrites.stream()
                 .filter(a -> !server.contains(a.transaction()))
-                // What restarts have taken from all of them no choice could have kept.
+                // Ignore writes that no server has any more: no candidate could have preserved them.
                 .filter(a -> server.group.servers.stream().anyMatch(other -> other.contains(a.transaction())))
                 .toList();
         if (!lost.isEmpty() && group.policy().durability() == Durability.BOUNDED && maxLagMillis > 0 && !accepted) {
@@ -425,7 +455,9 @@ final class InvariantChecker {
         history.lossAccepted &= !accepted;
     }
 
-    /** Checks that a server that came back with less data isn't opened in preference to its replicas that have more. */
+    /**
+     * Checks that a server that lost data in a restart is not made writable in preference to a more advanced replica.
+     */
     private void checkRestartKeptHistory(GroupHistory history, SimServer server, long epoch) {
         if (!server.truncated || (history.lossAccepted && epoch >= history.lossEpoch)) {
             return;
@@ -442,7 +474,10 @@ final class InvariantChecker {
         }
     }
 
-    /** Records the transactions that a restore takes from a server, and those of them that the primary had not reported to every master. */
+    /**
+     * Records the transactions that a restore erases from a server, and which of them the primary had not reported to
+     * every master.
+     */
     void onRestored(SimServer server, List<Long> erased, List<Long> unreported, boolean primaryFails) {
         GroupHistory history = history(server.group.name);
         history.erased.addAll(erased);
@@ -454,8 +489,8 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks that a restored server of a group without the lossless proof isn't opened in preference to a replica that has what the restore
-     * erased. After a long wait, the masters may go on without replicas that stay away.
+     * Checks, for a group that is not lossless, that a restored server is not made writable in preference to a replica
+     * that has the erased transactions. Does not apply once the wait for unreachable replicas has timed out.
      */
     private void checkRestoredPromotion(GroupHistory history, SimServer server, long epoch) {
         if (!server.restored
@@ -478,7 +513,7 @@ final class InvariantChecker {
         }
     }
 
-    /** Checks a master that has accepted a clone's agent in place of the original's, which it last saw this long ago. */
+    /** Checks that a master accepts a clone's agent only after the original agent's heartbeat has timed out. */
     void checkCloneTakeover(SimMaster master, SimServer original, long reportAgeNanos) {
         if (reportAgeNanos < HEARTBEAT_TIMEOUT_NANOS - SLACK_NANOS) {
             throw violation(
@@ -488,15 +523,14 @@ final class InvariantChecker {
         }
     }
 
-    /** Records and checks that a server has opened writes. */
+    /** Records that a server has become writable, and checks the epoch and durability invariants. */
     void onWritable(SimServer server, long epoch) {
         SimGroup group = server.group;
         world.eventQueue.log("server " + server.name + " becomes writable at epoch " + epoch);
         world.count("writes-enabled");
         GroupHistory history = history(group.name);
-        // In a lossless group a switch needn't wait for the old primary's lease to expire: until then it may even
-        // open
-        // again, since nobody acknowledges to it.
+        // A lossless failover does not wait for the old primary's lease to expire. Until then the old primary may
+        // become writable again, which is harmless because no replica sends it acks.
         boolean harmless = history.losslessChoice
                 && epoch < history.promotedEpoch
                 && history.writerEpochs.getOrDefault(server.name, 0L) == epoch;
@@ -523,8 +557,8 @@ final class InvariantChecker {
             history.lossAccepted = false;
             history.diverged = true;
         }
-        // A restart or a restore took it from each server that had it. After a restore, only comparing all members may
-        // accept that.
+        // Excuse a write that no server has any more after a MariaDB restart or a restore. After a restore, this is
+        // allowed only if the candidate was selected by comparing all members.
         boolean comparedAll = history.comparedAll;
         history.comparedAll = false;
         if (history.ackedWrites.removeIf(
@@ -559,7 +593,7 @@ final class InvariantChecker {
         }
     }
 
-    /** Records and checks that a client has seen its write acknowledged. */
+    /** Records a write that was acknowledged to a client, and checks the single-writer and durability invariants. */
     void onAcknowledged(SimServer server, long transaction) {
         world.ackedWrites++;
         SimGroup group = server.group;
@@ -571,7 +605,8 @@ final class InvariantChecker {
         boolean noAcksRequired =
                 committed != null && committed.primary().equals(server.name) && committed.requiredAcks() == 0;
         if (server.semiSyncTampered && !noAcksRequired) {
-            // Nobody can promise anything of a commit that somebody kept from waiting, until the log knows.
+            // A commit made while drift has disabled semi-sync has no durability guarantee until the Raft log records
+            // the drift.
             world.count("acked-during-config-drift");
             history.tamperedWrites
                     .computeIfAbsent(server.name, name -> new ArrayList<>())
@@ -579,13 +614,11 @@ final class InvariantChecker {
             return;
         }
         boolean lossless = group.isLossless();
-        // An acknowledgement that was under way when the replica was sealed may still come; what it acknowledges isn't
-        // lost.
+        // An ack that was in flight when the replica was sealed may still arrive. That is safe if the new primary has
+        // the write.
         boolean onNewPrimary = history.losslessChoice && promoted != null && promoted.contains(transaction);
-        // An operator who accepts a loss gives up the proof, that an old primary gets no acknowledgement, which stands
-        // in
-        // for an
-        // agent that can't fence.
+        // Accepting data loss waives the proof that the old primary gets no acks. If its agent cannot fence it either,
+        // nothing prevents a second writer.
         boolean accepted = server.unsupervised && epoch < history.lossEpoch;
         if (epoch < history.lastWriteEpoch && !onNewPrimary && !accepted) {
             SimServer writer = history.lastWriter;
@@ -613,7 +646,7 @@ final class InvariantChecker {
             history.lastAckServer = server;
         }
         if (committed == null && server.requiredAcks == 0) {
-            // The group isn't adopted, so nobody has promised anything of what only this server had.
+            // The group is not adopted yet, so no guarantee covers a write that only this server has.
             return;
         }
         if (lossless && (epoch >= history.lossEpoch)) {
@@ -629,8 +662,8 @@ final class InvariantChecker {
     }
 
     /**
-     * Checks the moment at which load balancers are told that this server takes writes. They must be told that of no other server of the
-     * group, except a server to which no replica acknowledges.
+     * Checks a server that passes the load balancers' primary health check. No other server of the group may pass it at
+     * the same time, except an old primary that gets no acks after a lossless switch.
      */
     void checkAdvertisedWriter(SimServer server) {
         GroupHistory history = history(server.group.name);
@@ -653,8 +686,9 @@ final class InvariantChecker {
     }
 
     /**
-     * A server that runs and holds every acknowledged write of its lossless group, if that can be known; null if there is none. A
-     * restarted MariaDB server may have dropped writes that it had acknowledged. Then the other servers must be there and know better.
+     * Returns a running server of a lossless group that provably has every acknowledged write; null if there is none. A
+     * restarted MariaDB server may have dropped acknowledged writes, so for MariaDB all replicas must also report a
+     * complete history.
      */
     @Nullable
     String serverWithAllWrites(SimGroup group) {
@@ -674,7 +708,8 @@ final class InvariantChecker {
                     && history.ackedWrites.stream().allMatch(server::contains)
                     && coversMinPosition(group, server)
                     && !primaryHasErrantWrites(group, server)
-                    // What one has that can't apply it may have been promised, for all that anybody knows.
+                    // A replica with a broken applier may have additional writes, and the masters cannot rule out that
+                    // they were acknowledged.
                     && group.servers.stream()
                             .noneMatch(
                                     other -> other.brokenApplier && other.firstClientWriteMissingFrom(server) != 0)) {
@@ -684,14 +719,20 @@ final class InvariantChecker {
         return null;
     }
 
-    /** True if the log's primary is ahead of the server only by transactions that it wrote as a replica. These look like clients' writes. */
+    /**
+     * True if the recorded primary is ahead of the server only by errant transactions from its time as a replica. The
+     * masters cannot distinguish these from client writes.
+     */
     private boolean primaryHasErrantWrites(SimGroup group, SimServer server) {
         Group committed = latestState().group(group.name);
         SimServer primary = committed == null ? server : group.server(committed.primary());
         return primary.firstMissingFrom(server) != 0 && primary.firstClientWriteMissingFrom(server) == 0;
     }
 
-    /** False if the server lacks something that an earlier candidate had. The masters cannot know that it was never acknowledged. */
+    /**
+     * False if the server is missing transactions that an earlier candidate had. The masters must assume that these
+     * were acknowledged.
+     */
     private boolean coversMinPosition(SimGroup group, SimServer server) {
         Group committed = latestState().group(group.name);
         return committed == null
@@ -710,7 +751,7 @@ final class InvariantChecker {
                         .allMatch(report -> report != null && report.historyComplete());
     }
 
-    /** Checks a replica that has begun to receive from a source. */
+    /** Checks that a replica that starts replicating has not diverged from its source. */
     void onReplicating(SimServer replica, SimServer source) {
         GroupHistory history = history(replica.group.name);
         history.unreported.addAll(history.unreportedAfterCatchUp.getOrDefault(replica.name, List.of()));
@@ -734,8 +775,8 @@ final class InvariantChecker {
     }
 
     /**
-     * The reason why a group isn't well; null if it is well. A well group is steady, its primary acknowledges writes, DNS shows that
-     * primary, and clients are sent to the replicas that follow.
+     * Returns why a group is unhealthy; null if it is healthy. A healthy group is steady, its primary acknowledges
+     * writes, DNS resolves to that primary, and the read records include the working replicas.
      */
     @Nullable
     String unhealthyReason(SimGroup simGroup, long since) {

@@ -9,9 +9,10 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 
 /**
- * Restores all masters to an earlier prefix of their log, or empties them. Often the primary of that time has been replaced meanwhile,
- * and returns before the other members. The masters are only restored where the agents' disks can reveal it (see docs/explanation/guarantees.md);
- * otherwise they just restart. These faults have their own random stream.
+ * Restores all masters to an earlier prefix of their log, or wipes their state. Often the primary recorded in the
+ * backup has since been replaced, and reconnects before the other members. The restore happens only if the agents'
+ * persisted state makes it detectable (see docs/explanation/guarantees.md); otherwise the masters just restart. These
+ * faults have their own random stream.
  */
 final class MasterRestoreFaults {
     private final World world;
@@ -48,7 +49,7 @@ final class MasterRestoreFaults {
         schedule(1_000, 3_500, () -> {
             world.mastersLost = true;
             world.masters.stream().filter(SimMaster::isUp).forEach(master -> master.stop("lost"));
-            // No restore is faster than the end of the leases that the lost masters granted.
+            // Assume that a restore takes longer than any lease that the lost masters granted.
             schedule(2_500, 3_000, () -> restore(backup, primary, stale));
         });
     }
@@ -92,7 +93,10 @@ final class MasterRestoreFaults {
         world.masters.forEach(faults::startMaster);
     }
 
-    /** True if no agent got a decision that the backup lacks, or at most one agent missed the newest and cannot confirm the backup alone. */
+    /**
+     * True if the backup is current for the group, or if at most one agent missed the latest decision and that agent
+     * alone cannot confirm the backup's state.
+     */
     private boolean isDetectable(SimGroup group, ClusterState backup) {
         Group current = world.committed(group);
         Group backedUp = backup.group(group.name);
@@ -120,7 +124,10 @@ final class MasterRestoreFaults {
                 : backedUp.replicas().size() > 1;
     }
 
-    /** Does what the runbook asks of an operator once everything is up: names the newest primary where needed, and repairs the DNS. */
+    /**
+     * Simulates an operator following the restore runbook: raises the epoch above the one in DNS, and promotes the
+     * latest primary if the outdated log blocks the group.
+     */
     static void runOperator(World world, SimGroup group, boolean waiting) {
         Group committed = world.committed(group);
         if (committed != null && world.dns.epoch(group.name) > committed.epoch()) {

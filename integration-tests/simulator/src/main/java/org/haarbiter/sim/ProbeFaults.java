@@ -21,7 +21,7 @@ final class ProbeFaults {
         CONNECTION_LIMIT
     }
 
-    /** A fault of one server, which lasts until the given time of the timeline. */
+    /** A probe fault on one server, which lasts until the given virtual time. */
     record Fault(Kind kind, long endNanos) {}
 
     private static final List<Kind> KINDS = List.of(Kind.values());
@@ -76,8 +76,9 @@ final class ProbeFaults {
     }
 
     /**
-     * The last complete probe shows a replica as disconnected, just as a sealed replica is. The replica then reconnects, becomes the
-     * only one to acknowledge writes, and the primary dies. A failover that trusts the old position loses those writes.
+     * Makes a replica's last complete probe show it as disconnected, like a sealed replica. The replica then reconnects
+     * and becomes the only one to acknowledge writes, and the primary is killed. A failover that trusts the stale
+     * position loses those writes.
      */
     private void staleReplicaPosition(SimServer replica, SimServer primary) {
         world.eventQueue.log(

@@ -13,13 +13,16 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 
 /**
- * Takes members back in time: restores servers from older snapshots, starts clones, and empties agents' state directories. A snapshot is
- * of the current epoch, so the agent's stored epoch gives no hint. These faults have their own random stream.
+ * Rolls back member state: restores servers from older snapshots, starts clones, and wipes agents' state directories.
+ * Snapshots are taken in the current epoch, so the agent's stored epoch does not reveal the restore. These faults have
+ * their own random stream.
  */
 final class RestoreFaults {
     /**
-     * An agent without its state begins to fence 750 ms after its start, which only a lease that was renewed just before covers (see
-     * docs/explanation/guarantees.md). {@link SimAgent#leaseNanos} excludes the 250 ms reserved for fencing, so it is at most 750 ms.
+     * The minimum remaining lease for wiping the state of a writable primary's agent. An agent without state starts
+     * fencing 750 ms after startup, which is in time only if the lease was just renewed (see
+     * docs/explanation/guarantees.md). {@link SimAgent#leaseNanos} excludes the 250 ms reserved for fencing, so it is
+     * at most 750 ms.
      */
     private static final long FRESH_LEASE_NANOS = 650_000_000;
 
@@ -88,8 +91,8 @@ final class RestoreFaults {
             return;
         }
         boolean provedByReplicas = server == primary && current.isLosslessByAcks();
-        // A write of a lossless group that waited for no replica may exist on one server alone, and no rule could save
-        // it.
+        // Skip the restore if commits may not have waited for acks: such a write may exist on only one server, so no
+        // rule could preserve it.
         if (current.isLosslessByAcks()
                 && (!current.commitsWait()
                         || primary.semiSyncTampered
@@ -131,7 +134,10 @@ final class RestoreFaults {
         });
     }
 
-    /** True if every running master has a report that the primary has this transaction of the holder, and a restarted one will. */
+    /**
+     * True if the primary's reported position includes the given transaction of {@code owner}, both on every running
+     * master and in the agent's current report, which a restarted master will receive.
+     */
     private boolean reportedToAllMasters(SimServer primary, SimServer owner, long transaction) {
         MemberReport report = primary.group.agent(primary.name).report();
         return report != null
@@ -146,7 +152,10 @@ final class RestoreFaults {
         return lastReport != null && owner.includes(lastReport.received(), transaction);
     }
 
-    /** Lets one replica alone acknowledge a few writes, too late for a heartbeat, and restarts it with {@code relay_log_recovery} before it has applied them. */
+    /**
+     * Lets a single replica acknowledge a few writes that no heartbeat reports yet. Then kills the primary, and
+     * restarts the replica with {@code relay_log_recovery} before it has applied them.
+     */
     private void dropRelayLog(SimServer replica, SimServer primary) {
         if (replica.group.kind != PositionKind.MYSQL_GTID) {
             return;
@@ -184,8 +193,8 @@ final class RestoreFaults {
     }
 
     /**
-     * Starts a second agent with the member's name beside a copy of its data, often while the masters cannot reach the original. The copy
-     * can be fenced and sealed, but cannot replicate.
+     * Starts a second agent with the same member name on a copy of the member's data, often while the masters cannot
+     * reach the original. The clone can be fenced and sealed, but cannot replicate.
      */
     private void startClone(SimServer original) {
         if (!original.isResponsive() || world.groups.size() > 1) {

@@ -1,8 +1,8 @@
 package org.haarbiter.sim;
 
 /**
- * Random numbers from a seed (SplitMix64). Each part of the world gets its own generator, so an extra draw in one part changes no
- * other part.
+ * A seeded random number generator (SplitMix64). Each simulated component has its own generator, so that an extra draw
+ * in one does not affect the others.
  */
 final class SeededRandom {
     private static final long GAMMA = 0x9E3779B97F4A7C15L;
@@ -40,7 +40,9 @@ final class SeededRandom {
         return nextInt(100) < probability;
     }
 
-    /** A random duration between two bounds in milliseconds, both included. The result is in nanoseconds, with a random fraction. */
+    /**
+     * Returns a random duration in nanoseconds, from {@code from} (inclusive) to {@code to} (exclusive) milliseconds.
+     */
     long millis(int from, int to) {
         return from * 1_000_000L + Long.remainderUnsigned(next(), Math.max(1, (to - from) * 1_000_000L));
     }

@@ -23,12 +23,15 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
-/** A simulated agent: the real core, driven as the agent's loop drives it, beside a simulated server. */
+/**
+ * A simulated agent, which runs the production {@link AgentCore} against a simulated server in the same way as the real
+ * agent loop.
+ */
 final class SimAgent extends SimProcess {
     static final long HEARTBEAT_NANOS = 100_000_000;
     /**
-     * The observation of a server that the agent has never reached. An agent that started beside a stopped server knows no process that
-     * could have ended.
+     * The observation of a server that the agent has never reached. An agent that starts while its server is down has
+     * seen no process, so it cannot report an exit.
      */
     private static final Observation NEVER_REACHED = Observation.ofState(ServerState.UNKNOWN, "no listener", "");
 
@@ -43,7 +46,7 @@ final class SimAgent extends SimProcess {
     private final World world;
     private final SeededRandom random;
 
-    /** The random source for how slowly the server is fenced. It is separate, so that other histories stay as they are. */
+    /** The random stream for fence delays. It is separate so that it does not shift a seed's other draws. */
     private final SeededRandom fenceDelayRandom;
 
     private final MemberIdentity identity;
@@ -55,7 +58,7 @@ final class SimAgent extends SimProcess {
     /** Called when a step starts, so that faults can be timed to it. */
     Consumer<Step> onStep = step -> {};
 
-    /** The newest step that may have changed whether the server is writable. */
+    /** The latest step that may have changed whether the server is writable. */
     private @Nullable Step lastRoleChange;
 
     /** True if {@link #lastRoleChange} is a promotion that has succeeded. */
@@ -71,7 +74,10 @@ final class SimAgent extends SimProcess {
     /** The server process that the adoption marker names; set only once the state directory is lost. */
     private String markedInstance = "";
 
-    /** Receives the masters' answers instead of a core, if this object only stands for the connection of a clone's agent. */
+    /**
+     * Receives the masters' responses in place of a core. Set only if this object represents the connection of a
+     * clone's agent.
+     */
     @Nullable
     Consumer<HeartbeatResponse> cloneListener;
 
@@ -86,7 +92,7 @@ final class SimAgent extends SimProcess {
     private long acceptedEpoch;
     private String lastGoal = "";
 
-    /** The master that answered last. Early heartbeats go to this master only. */
+    /** The master that responded last. Heartbeats triggered by a state change go only to this master. */
     private @Nullable SimMaster leader;
 
     SimAgent(SimServer server, String site, World world, SeededRandom random) {
@@ -111,7 +117,7 @@ final class SimAgent extends SimProcess {
         return agentCore == null ? null : agentCore.report();
     }
 
-    /** The stamp on the agent's disk. */
+    /** The epoch stamp persisted on the agent's disk. */
     EpochStamp storedStamp() {
         return storedStamp;
     }
@@ -149,12 +155,15 @@ final class SimAgent extends SimProcess {
         completeInstance = "";
     }
 
-    /** The rest of the running agent's lease, in ns. */
+    /** The remaining time of the running agent's lease, in nanoseconds. */
     long leaseNanos() {
         return core == null ? 0 : core.leaseRemainingNanos(clock());
     }
 
-    /** The core of an agent on a clone of this machine, with a copy of this agent's state. It is never a candidate. */
+    /**
+     * Creates the core of an agent on a clone of this host, with a copy of this agent's state. The clone is not
+     * eligible for promotion.
+     */
     AgentCore cloneAt(String host, long session) {
         return new AgentCore(
                 new MemberIdentity(
@@ -185,9 +194,9 @@ final class SimAgent extends SimProcess {
     }
 
     /**
-     * Stops the agent on request. The agent leaves its lease on its disk.
+     * Stops the agent gracefully, and persists its lease.
      *
-     * @return true if the server has to be fenced first; the caller sees to that
+     * @return true if the caller must fence the server
      */
     boolean stopGracefully() {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent can shut down");
@@ -259,7 +268,10 @@ final class SimAgent extends SimProcess {
         }
     }
 
-    /** The epoch under which load balancers would be told now that this server takes writes; 0 where they wouldn't. */
+    /**
+     * The epoch in which the health check currently reports this server as writable to load balancers; 0 if it does
+     * not.
+     */
     long advertisedEpoch() {
         AgentCore agentCore = core;
         if (agentCore == null) {
@@ -271,7 +283,7 @@ final class SimAgent extends SimProcess {
     }
 
     private void wakeAt(AgentCore agentCore, long localNanos) {
-        // A little late rather than early: the clock's rounding must not make it miss the moment.
+        // Add 1 microsecond, so that clock rounding cannot wake the agent before the deadline.
         schedule(localNanos - clock() + 1_000, () -> advance(agentCore));
     }
 
@@ -290,7 +302,7 @@ final class SimAgent extends SimProcess {
         world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeat);
     }
 
-    /** Writes an epoch to the agent's disk. That takes a while, and nothing is written if the agent ends meanwhile. */
+    /** Persists an epoch after a simulated disk delay. The write is lost if the agent exits first. */
     private void storeEpoch(AgentCore agentCore, EpochStamp stamp) {
         if (!stamp.isAfter(storedStamp) || storingEpoch) {
             return;
@@ -391,7 +403,7 @@ final class SimAgent extends SimProcess {
 
     // ---- steps
 
-    /** One command under way: ends once, whatever comes first. */
+    /** A step in progress. It finishes exactly once: on completion, error or timeout, whichever comes first. */
     private final class RunningStep {
         final AgentCore core;
         final Step step;
@@ -416,7 +428,7 @@ final class SimAgent extends SimProcess {
                 return;
             }
             finished = true;
-            // Some engines look by themselves, others leave it to the next look.
+            // Some engines return an observation with the step's result; others leave it to the next probe.
             boolean mayProbe = step instanceof Step.Seal || (probe != null && step instanceof Step.Drain);
             boolean probes = mayProbe && problem == null && server.isResponsive() && random.percent(70);
             Observation observation = !probes ? null : probe == null ? server.probe() : probe.observeInCommand();
@@ -437,7 +449,7 @@ final class SimAgent extends SimProcess {
                     }));
         }
 
-        /** Delivers a statement to the server, unless the command was given up. */
+        /** Delivers a statement to the server, unless the step has been aborted. */
         void sendStatement(Runnable action) {
             if (!server.isUp() || server.incarnation() != serverIncarnation) {
                 finish("the server has exited");
@@ -489,7 +501,7 @@ final class SimAgent extends SimProcess {
             running.finish("the server was restarted meanwhile");
         } else if (server.isUp() && gracePeriod > 0) {
             world.count("slow-fence");
-            // A little late rather than early: the rounding of the clocks must not make time stand still.
+            // Add 1 microsecond, so that clock rounding cannot reschedule this check forever at the same instant.
             schedule(Math.min(RECHECK_INTERVAL, gracePeriod) + 1_000, () -> onTimeout(running, true));
         } else if (fence) {
             server.crash("killed by its agent's fence");
@@ -580,7 +592,10 @@ final class SimAgent extends SimProcess {
         });
     }
 
-    /** Makes the server read-only. Waiting commits prevent that: then the agent kills the server after a second. */
+    /**
+     * Makes the server read-only. Commits that wait for an ack block this, and the agent kills the server if they are
+     * still waiting after one second.
+     */
     private void makeReadOnly(RunningStep running, Runnable next) {
         if (!server.hasPendingCommits()) {
             next.run();

@@ -2,7 +2,10 @@ package org.haarbiter.sim;
 
 import java.util.TreeMap;
 
-/** Two authoritative servers: a name moves only to a newer epoch, by compare-and-set; updates come late or never. */
+/**
+ * Simulates a primary and a secondary DNS server. A record is updated by compare-and-set, and only to a newer epoch.
+ * Updates may be delayed or lost.
+ */
 final class SimDns {
     record DnsRecord(long epoch, String primary) {}
 

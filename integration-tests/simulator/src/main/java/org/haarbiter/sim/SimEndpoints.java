@@ -15,8 +15,8 @@ import org.haarbiter.master.endpoints.RiseFallCounter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates endpoints: addresses that aren't databases, and that come and go. Also simulates the masters' checks of the endpoints,
- * and an operator who drains and holds them.
+ * Simulates non-database endpoints that go up and down, the masters' health checks of them, and an operator who drains
+ * them and overrides their health.
  */
 final class SimEndpoints {
     private static final String GROUP = "web";
@@ -28,8 +28,8 @@ final class SimEndpoints {
     private static final long STALE_NANOS = 3L * INTERVAL_MILLIS * 1_000_000;
 
     /**
-     * The greatest age of a finding that a leader believes. It covers the checks, the transit of the reports, and how long reports
-     * count.
+     * The maximum age of a check result that a leader may act on. It allows for the checks, the delivery of the
+     * reports, and the time for which a report stays valid.
      */
     private static final long MAX_RESULT_AGE_NANOS = 6_000_000_000L;
 
@@ -40,7 +40,7 @@ final class SimEndpoints {
         final TreeMap<String, Long> probedNanos = new TreeMap<>();
     }
 
-    /** The times at which each master last met success and failure at one endpoint. */
+    /** The time of each master's last successful and last failed probe of one endpoint. */
     private static final class ProbeTimes {
         final TreeMap<String, Long> success = new TreeMap<>();
         final TreeMap<String, Long> failure = new TreeMap<>();
@@ -92,7 +92,7 @@ final class SimEndpoints {
         });
     }
 
-    /** Settles the endpoints when everything else heals: endpoints that are down stay down, but at least one is up. */
+    /** Ensures that at least one endpoint is up when the faults heal. Other endpoints that are down stay down. */
     void heal() {
         if (up.values().stream().noneMatch(Boolean::booleanValue)) {
             up.put("e" + (1 + random.nextInt(3)), true);
@@ -154,7 +154,7 @@ final class SimEndpoints {
 
     // ---- checks
 
-    /** Starts the checks of a master that has just started, and knows nothing yet. */
+    /** Starts the health checks of a newly started master, with no previous results. */
     void onMasterStarted(SimMaster master) {
         CheckState state = new CheckState();
         checks.put(master.name, state);
@@ -185,7 +185,7 @@ final class SimEndpoints {
         });
     }
 
-    /** A master's report of its findings. */
+    /** Builds a master's report of its recent health check results. */
     EndpointReport report(SimMaster master) {
         CheckState state = checks.getOrDefault(master.name, new CheckState());
         TreeMap<String, EndpointReport.CheckResult> results = new TreeMap<>();
@@ -202,7 +202,9 @@ final class SimEndpoints {
 
     // ---- invariants
 
-    /** Checks a judgement that a leader is about to make. Most masters must have found the same. */
+    /**
+     * Checks that a majority of the masters recently observed each health change that the leader is about to propose.
+     */
     void checkMajority(SimMaster leader, DnsEntries.EndpointHealthChanged entry) {
         entry.changes()
                 .getOrDefault(GROUP, new DnsEntries.EndpointHealthChanged.GroupVerdicts(0, new TreeMap<>()))
@@ -245,7 +247,7 @@ final class SimEndpoints {
         }
     }
 
-    /** The reason why clients aren't sent to the right endpoints once everything has healed; null if they are. */
+    /** Returns why the served endpoints are wrong after the faults have healed; null if they are correct. */
     @Nullable
     String unhealthyReason() {
         EndpointGroup group = committed();

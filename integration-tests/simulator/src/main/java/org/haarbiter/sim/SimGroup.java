@@ -9,7 +9,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
-/** A simulated group: its servers and agents, and the policy that it is meant to have. */
+/** A simulated group: its servers, its agents and its initial policy. */
 final class SimGroup {
     final String name;
     final PositionKind kind;
@@ -20,7 +20,7 @@ final class SimGroup {
     final String[] uuids;
     private int historyCount;
 
-    /** The time at which an operator last ordered a promotion. */
+    /** The time of the operator's last promote command. */
     long lastPromoteNanos;
 
     SimGroup(String name, PositionKind kind, Policy policy, int size, World world) {
@@ -34,7 +34,7 @@ final class SimGroup {
         }
     }
 
-    /** A new number for a history that a Redis server begins. */
+    /** Allocates a new Redis replication ID. */
     int nextHistory() {
         return 0xa00 + ++historyCount;
     }

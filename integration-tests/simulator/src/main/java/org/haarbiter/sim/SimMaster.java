@@ -30,21 +30,24 @@ import org.haarbiter.master.core.state.Trigger;
 import org.haarbiter.master.endpoints.EndpointVoteCollector;
 import org.jspecify.annotations.Nullable;
 
-/** A master: the real arbiter, driven as the master's loop drives it, over a small Raft of the simulator's own. */
+/**
+ * A simulated master: the production {@link Arbiter}, driven as in the master's event loop, on top of a minimal Raft
+ * implementation.
+ */
 final class SimMaster extends SimProcess {
     private static final long RAFT_HEARTBEAT = 80_000_000;
     private static final long TICK = 50_000_000;
     private static final long RESPONSE_TIMEOUT = 500_000_000;
 
     /**
-     * The least time between two rounds of answers during a switch. The gaps derive from the agents' heartbeats, as in the master's
-     * settings.
+     * The minimum interval between confirmation rounds during a switch. As in the master's settings, both intervals
+     * derive from the heartbeat interval.
      */
     private static final long SWITCH_GAP = SimAgent.HEARTBEAT_NANOS / 20;
 
     private static final long STEADY_GAP = SimAgent.HEARTBEAT_NANOS / 2;
 
-    /** The time limit of a round: two election timeouts, as in the master's log. */
+    /** The timeout of a confirmation round: two election timeouts, as in the production Raft log. */
     private static final long ROUND_TIMEOUT = 1_000_000_000;
 
     private static final long HEARTBEAT_GAP = 450_000_000;
@@ -55,7 +58,7 @@ final class SimMaster extends SimProcess {
     /**
      * A copy of a master's data directory.
      *
-     * @param state the state after the entries
+     * @param state the cluster state after all entries are applied
      */
     record Backup(List<RaftEntry> log, long term, ClusterState state) {
         static final Backup EMPTY = new Backup(List.of(), 0, ClusterState.empty());
@@ -70,12 +73,12 @@ final class SimMaster extends SimProcess {
     private final SimNetwork network;
     private final SeededRandom random;
 
-    // On disk.
+    // Persistent state.
     private final List<RaftEntry> log = new ArrayList<>();
     private long term;
     private @Nullable String votedFor;
 
-    // In memory.
+    // Volatile state.
     private Arbiter arbiter;
     private HeartbeatResponder<SimAgent> responder;
     private @Nullable EndpointVoteCollector endpointVotes;
@@ -204,7 +207,7 @@ final class SimMaster extends SimProcess {
         maybeBecomeLeader();
     }
 
-    /** Starts an election at once, because the leadership is handed to this master. */
+    /** Starts an election immediately, for a leadership transfer to this master. */
     void campaignNow() {
         if (!leader) {
             campaign();
@@ -390,7 +393,7 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    // ---- the loop
+    // ---- event loop
 
     private void apply(LogEntry entry) {
         ClusterState before = state;
@@ -404,7 +407,8 @@ final class SimMaster extends SimProcess {
         responder.onCommitted(group);
         sendResponses();
         decide(group);
-        // A real loop looks once for many entries. In a large fleet the next tick stands in for that.
+        // The production loop evaluates all groups once per batch of entries. In a large fleet, leave that to the next
+        // tick.
         if (arbiter.queuedSwitches() > 0 && !world.isLarge()) {
             decideAll();
         }
@@ -485,7 +489,9 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    /** True if this master may recently have reported a member as unreachable. No two groups have a member of the same name. */
+    /**
+     * True if this master may recently have reported the member as unreachable. Member names are unique across groups.
+     */
     boolean mayReportUnreachable(String member) {
         long now = clock();
         return !isUp()
@@ -494,7 +500,10 @@ final class SimMaster extends SimProcess {
                 || now - gapEndNanos.getOrDefault(member, Long.MIN_VALUE / 2) < RECENT_GAP_WINDOW;
     }
 
-    /** Takes a heartbeat of a clone's agent, and checks that it does not displace an original that keeps reporting. */
+    /**
+     * Handles a heartbeat from a clone's agent, and checks that the clone does not displace an original that is still
+     * reporting.
+     */
     void onCloneHeartbeat(SimAgent connection, Heartbeat heartbeat) {
         SimServer original = connection.server;
         ReceivedReport before = arbiter.reportsOf(original.group.name).get(original.name);
@@ -516,7 +525,7 @@ final class SimMaster extends SimProcess {
 
     void onHeartbeat(SimAgent agent, Heartbeat heartbeat) {
         long now = clock();
-        // An agent that hasn't reached its server yet has nothing to say of it.
+        // A heartbeat counts as a sign of life only after the agent has reached its server.
         if (heartbeat.report().serverReached()) {
             Long before = lastSeenNanos.put(agent.server.name, now);
             if (before == null || now - before >= HEARTBEAT_GAP) {
@@ -621,7 +630,7 @@ final class SimMaster extends SimProcess {
             SimServer server = reply.path().server;
             Goal sent = reply.response().goal();
             Goal desired = arbiter.goal(server.group.name, server.name);
-            // Whom a replica tries out may be told a tick late.
+            // The addresses for the connectivity check may lag by one tick, so they are not compared.
             if (desired != null
                     && !desired.withOtherMembers(sent.otherMembers()).equals(sent)) {
                 throw new InvariantChecker.Violation(
@@ -631,7 +640,7 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    /** Carries out an operator's command. */
+    /** Executes an operator's command. */
     CommandOutcome command(AdminCommand command) {
         CommandOutcome outcome = arbiter.submitCommand(command, clock(), world.timestampMillis());
         LogEntry entry = outcome.entry();

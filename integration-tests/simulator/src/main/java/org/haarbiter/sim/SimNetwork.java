@@ -6,15 +6,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Links between hosts, each direction of its own: delay, loss, cuts. */
+/** The simulated network: links between hosts, with independent delay, loss and partitions in each direction. */
 final class SimNetwork {
 
-    /** A byte stream. It delivers in order, and delivers everything or, after a reset, a prefix. */
+    /** A TCP-like stream. Messages arrive in order and without gaps; a reset drops the remainder. */
     static final class Stream {
-        /** True if nothing that is sent from now on arrives. Messages that are under way still arrive. */
+        /** True if newly sent messages are dropped. Messages in flight still arrive. */
         boolean broken;
 
-        /** True if the receiver has hung up: nothing arrives any more. */
+        /** True if the receiver has closed the stream. Messages in flight are dropped too. */
         boolean closed;
 
         private long lastDeliveryNanos;
@@ -98,7 +98,7 @@ final class SimNetwork {
         return base + link.extraDelayNanos + (random.nextInt(200) == 0 ? random.millis(5, 60) : 0);
     }
 
-    /** Sends a message that may be lost, duplicated, or overtaken. */
+    /** Sends a message that may be lost, duplicated or reordered. */
     void sendDatagram(String from, String to, Runnable delivery) {
         Link link = link(from, to);
         if (link.cut || random.nextInt(500) == 0) {
@@ -110,7 +110,10 @@ final class SimNetwork {
         }
     }
 
-    /** Sends a message on the one connection between two hosts. A broken connection is made again if the link isn't cut. */
+    /**
+     * Sends a message on the shared connection between two hosts. Reconnects if the connection is broken and the link
+     * is not cut.
+     */
     void send(String from, String to, Runnable delivery) {
         Link link = link(from, to);
         if (link.connection.broken && !link.cut) {

@@ -16,12 +16,13 @@ import org.haarbiter.sim.ProbeFaults.Kind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One agent process's probe of its simulated server. The shipped {@link ServerMonitor} keeps the request outstanding, repeats old values, marks
- * late responses and decides when the server is hung. This class replaces the engine's connection.
+ * Probes a simulated server for one agent process. This class replaces only the engine's connection: the production
+ * {@link ServerMonitor} tracks the outstanding request, reuses old values, marks late responses and detects a hung
+ * server.
  *
- * <p>A Redis probe is one request. A SQL probe is two: the first returns whether the server is writable and its applied position; the
- * second is sent when the first response is read, and returns the replication state. If the second fails, the response is partial, and
- * carries the replication state that was read last.
+ * <p>A Redis probe is one request. A SQL probe is two. The first returns whether the server is writable, and its
+ * applied position. The second is sent after the first response is read, and returns the replication state. If the
+ * second fails, the response is partial and carries the last known replication state.
  */
 final class SimProbe implements ServerProbe<WatchedProcess> {
     private static final int PROBE_TIMEOUT_MILLIS = 150;
@@ -39,7 +40,7 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
     /** The request that was sent and whose response was not read yet. */
     private @Nullable Request outstanding;
 
-    /** Ends the probe that is waiting for a response. */
+    /** Completes the probe that is waiting for a response. */
     private @Nullable Runnable pendingCompletion;
 
     /** The newest observation of this server process that included the replication state. */
@@ -50,7 +51,9 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         Observation response;
     }
 
-    /** One life of the server. It always uses CPU time unless it is frozen, so a slow server counts as busy. */
+    /**
+     * One incarnation of the server process. It consumes CPU time unless it is frozen, so a slow server counts as busy.
+     */
     private final class ServerProcess implements WatchedProcess {
         private final int incarnation = server.incarnation();
         private final String instance = server.instance();
@@ -119,7 +122,8 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
     }
 
     private void deliver(Observation observation, long waitedNanos, Consumer<Observation> callback) {
-        // Watched measured the lateness from its second call, but the core measures it from the start of the probe.
+        // ServerMonitor measures the age from its second call, but the agent core expects it from the start of the
+        // probe.
         long lateNanos =
                 observation.responded() ? Math.max(0, observation.ageNanos() - waitedNanos) : observation.ageNanos();
         if (!observation.responded()) {

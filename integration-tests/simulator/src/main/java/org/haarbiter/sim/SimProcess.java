@@ -2,7 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.ArrayDeque;
 
-/** A simulated process: it runs, may freeze, ends, and has a clock of its own speed. */
+/** A simulated process that can freeze or exit, and has its own drifting clock. */
 class SimProcess {
     final String name;
     final EventQueue eventQueue;
@@ -16,7 +16,7 @@ class SimProcess {
     SimProcess(String name, EventQueue eventQueue, SeededRandom random) {
         this.name = name;
         this.eventQueue = eventQueue;
-        // Two such clocks differ by less than the 10 per mille that the rules allow for.
+        // Any two clocks drift apart by less than the 1% that the rules tolerate.
         this.clockRate = 1.0 + (random.nextInt(9) - 4) / 1_000.0;
         this.clockOffset = 1_000_000_000L * random.nextInt(1_000);
     }
@@ -50,8 +50,8 @@ class SimProcess {
     }
 
     /**
-     * Runs an action now if the process is still in the given life. The action runs later if the process is frozen, and never if the
-     * process has ended.
+     * Runs an action now if the process is still in the expected incarnation. The action is deferred while the process
+     * is frozen, and dropped if the process has exited.
      */
     final void deliver(int expectedIncarnation, Runnable action) {
         if (!up || expectedIncarnation != incarnation) {

@@ -28,16 +28,18 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A simulated database server that behaves like MySQL, MariaDB or Redis where that matters to a failover. It has a log of numbered
- * transactions, streams to its replicas, and commits that wait for acknowledgements without time limit. Its start refuses clients,
- * and its crash recovery decides over unacknowledged transactions. Redis acknowledges at once, begins a new history with each
- * promotion, and overwrites a replica that has no common history.
+ * A simulated database server that models the failover-relevant behavior of MySQL, MariaDB or Redis. It keeps a log of
+ * numbered transactions and streams it to replicas. Commits wait for acks without a timeout. The server starts fenced,
+ * and crash recovery keeps or discards unacknowledged transactions.
+ *
+ * <p>In Redis mode the server acknowledges writes immediately, begins a new history (replication ID) at each promotion,
+ * and fully resyncs a replica that shares no history with it.
  */
 final class SimServer extends SimProcess {
     private static final int SOURCE_TIMEOUT_MILLIS = 1_000;
     private static final int ORIGIN_SHIFT = 40;
 
-    /** One replica's connection, seen from both sides. */
+    /** The state of one replication connection, shared by the source and the replica. */
     private final class BinlogDump {
         final SimServer replica;
         final SimNetwork.Stream toReplica = new SimNetwork.Stream();
@@ -47,7 +49,7 @@ final class SimServer extends SimProcess {
         final boolean semiSync;
         final int history = SimServer.this.history;
 
-        /** True if the replica has no common history, and a full copy is on its way. */
+        /** True while a full resync is in progress because the replica shares no history with the source. */
         boolean resyncing;
 
         int sentIndex;
@@ -78,7 +80,7 @@ final class SimServer extends SimProcess {
     private final BitSet[] stored;
     private final BitSet[] visible;
     private final BitSet[] applied;
-    /** The newest transaction of each origin in the server's log, as a MariaDB server keeps it. */
+    /** The highest logged sequence number of each originating server, as in MariaDB's {@code gtid_binlog_state}. */
     private final int[] lastLogged;
 
     private long lastStored;
@@ -89,10 +91,10 @@ final class SimServer extends SimProcess {
     private int starts;
     boolean starting;
 
-    /** True if the server's agent froze or ended, nothing else fenced the server, and it wasn't fenced since. */
+    /** True if the server's agent froze or exited without a watchdog, and the server has not been fenced since. */
     boolean unsupervised;
 
-    /** True if somebody made the server's commits wait for no replica, and the arbiter hasn't put that back. */
+    /** True if an operator disabled the semi-sync wait, and the arbiter has not restored it yet. */
     boolean semiSyncTampered;
 
     boolean writable;
@@ -110,13 +112,19 @@ final class SimServer extends SimProcess {
     private long sourceLastSeenNanos = Long.MIN_VALUE;
     private boolean applying;
 
-    /** For Redis: the server's current history. The next fields hold the previous history and where it ended; 0 for none. */
+    /**
+     * For Redis: the current history (replication ID). The next two fields hold the previous history and its end
+     * offset; 0 for none.
+     */
     private int history;
 
     private int previousHistory;
     private int previousHistoryEnd;
 
-    /** For Redis: true if the server was ordered to follow no source, rather than following a source that isn't there. */
+    /**
+     * For Redis: true if the server has the master role ({@code REPLICAOF NO ONE}), as opposed to being a replica of an
+     * unreachable address.
+     */
     private boolean master;
 
     /** For Redis: true if the server's data belongs to its source's history. */
@@ -124,39 +132,45 @@ final class SimServer extends SimProcess {
 
     private int written;
 
-    /** For Redis: true if a restart has lost some of the server's data, and no other server's data has replaced the rest. */
+    /** For Redis: true if a restart lost data, and the server has not resynced since. */
     boolean truncated;
 
-    /** For Redis: true if the server was restarted, and nobody knows how its data compares with the other servers' data. */
+    /**
+     * For Redis: true if the server was restarted, so that its position cannot be compared with those of the other
+     * servers.
+     */
     boolean restarted;
 
-    /** The loss that restarts have caused on this server, as its agent knows it; -1 if unknown. */
+    /** The time span of writes that restarts have lost on this server, as known to its agent; -1 if unknown. */
     private long lostMillis = -1;
 
-    /** For Redis: what the agent recorded before a restart from the append-only file. */
+    /** For Redis: the position that the agent recorded before a restart from the append-only file. */
     private PriorPosition prior = PriorPosition.NONE;
 
     /** For Redis: true if the next start loads a restored append-only file. */
     private boolean restoredFile;
 
-    /** True from a restore until the server replicates or takes writes. */
+    /** True from a restore until the server replicates or becomes writable. */
     boolean restored;
 
     private boolean replicatedSinceStart;
 
-    /** For Redis: true if the server has followed a source or taken writes since its start, so that only the next restart counts. */
+    /**
+     * For Redis: true if the server has synced with a source or been writable since it started, so that data lost in
+     * earlier restarts no longer matters.
+     */
     private boolean caughtUp = true;
 
     /** For MySQL: true if {@code relay_log_recovery} is on, as on many servers. */
     boolean relayLogRecovery;
 
-    /** For MySQL: true if the server is offline, which cuts off clients and replicas. */
+    /** For MySQL: true if {@code offline_mode} is on, which disconnects clients and replicas. */
     private boolean offline;
 
     /** True if the source has reported that its history and this server's have diverged. An operator sees that as a replication error. */
     boolean diverged;
 
-    /** True while a copy of another server's data replaces this server's data. The flag is on the agent's disk. */
+    /** True while the server is being rebuilt from a donor. Models the rebuild marker on the agent's disk. */
     boolean rebuilding;
 
     long applyLagNanos = 1_000_000;
@@ -164,7 +178,10 @@ final class SimServer extends SimProcess {
     /** True if the applier has stopped with an error: the server still receives, but applies nothing more. */
     boolean brokenApplier;
 
-    /** The transactions that were written on this server while it was a replica. No client of the group was promised them. */
+    /**
+     * The errant transactions: those written on this server while it was a replica. None was acknowledged to a client
+     * of the group.
+     */
     private final BitSet errant = new BitSet();
 
     private ExternalReplicaFaults.@Nullable ExternalReplica externalReplica;
@@ -240,12 +257,12 @@ final class SimServer extends SimProcess {
         return stored[origin(transaction)].get(sequence(transaction));
     }
 
-    /** A transaction that this server has and the other lacks; 0 where there is none. */
+    /** A transaction that this server has and {@code other} is missing; 0 if there is none. */
     long firstMissingFrom(SimServer other) {
         return firstMissingFrom(other, false);
     }
 
-    /** A transaction that this server has and the other lacks, apart from those written on a replica; 0 if there is none. */
+    /** Like {@link #firstMissingFrom(SimServer)}, but ignores transactions that were written on a replica. */
     long firstClientWriteMissingFrom(SimServer other) {
         return firstMissingFrom(other, true);
     }
@@ -264,7 +281,7 @@ final class SimServer extends SimProcess {
         return 0;
     }
 
-    // ---- processes
+    // ---- process lifecycle
 
     void boot(long recoveryNanos) {
         markStarted();
@@ -306,9 +323,9 @@ final class SimServer extends SimProcess {
             applyLater();
             return;
         }
-        // What was received is there until it follows somebody; a relay log that can't be read to its end is worth
-        // nothing. The unacknowledged end of an old primary's log is gone, and some more.
-        // Not what it had when it opened: preparing its first own write has flushed that.
+        // MariaDB keeps the relay log until replication is started again, but an unreadable relay log is lost entirely.
+        // Recovery truncates an old primary's unacknowledged transactions, and possibly a few more. It never truncates
+        // what was logged before the promotion, because preparing the first local write flushed that.
         boolean readable = (lostMillis == 0 || replicatedSinceStart) && source != null && random.nextInt(5) > 0;
         lostMillis = readable ? 0 : -1;
         replicatedSinceStart = false;
@@ -333,8 +350,8 @@ final class SimServer extends SimProcess {
     }
 
     /**
-     * Recovers a Redis server, which keeps nothing, its last snapshot, or everything. If it keeps everything, it no longer knows to
-     * which history the data belongs.
+     * Recovers a Redis server with no data, its last snapshot, or all data (append-only file). In the last case the
+     * replication ID is lost.
      */
     private void recoverRedis() {
         master = false;
@@ -379,7 +396,10 @@ final class SimServer extends SimProcess {
         return erased;
     }
 
-    /** True if a snapshot of this log length is a plain prefix of the server's present history, which is all that is modelled. */
+    /**
+     * True if a snapshot at this log length is a strict prefix of the server's current history. Other restores are not
+     * modeled.
+     */
     boolean canRestore(int logLength) {
         return logLength > Math.max(1, previousHistoryEnd)
                 && logLength < log.size()
@@ -399,7 +419,7 @@ final class SimServer extends SimProcess {
     }
 
     /**
-     * Replaces the data of a stopped server by a snapshot that was taken when its log had this length.
+     * Restores a stopped server from a snapshot taken at the given log length.
      *
      * @param withAgentState true if the snapshot includes the agent's record of a Redis server's append-only file
      */
@@ -416,7 +436,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** What the agent of a clone sees: this server's present data in another, fenced process. */
+    /** The observation of a clone of this server: the same data in a different, fenced process. */
     Observation probeClone() {
         return new Observation(
                 new ServerStatus(ServerState.RUNNING, "", "clone-of-" + instance(), serverId, "1", false),
@@ -441,10 +461,10 @@ final class SimServer extends SimProcess {
 
     private int unacknowledgedAtCrash;
 
-    /** The length of the server's log when the server last opened. */
+    /** The length of the log when writes were last enabled. */
     private int logLengthAtPromotion;
 
-    /** Ends the server's process. The kernel still delivers what the process had sent. */
+    /** Kills the server process. Messages that it has already sent are still delivered. */
     void crash(String reason) {
         if (!isUp()) {
             return;
@@ -501,7 +521,10 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Gives up the server's data for a copy of another server's. The server is empty and healthy until the copy is complete. */
+    /**
+     * Starts a rebuild. A SQL server discards its data and runs empty but healthy until the clone completes. A Redis
+     * server keeps its data until then.
+     */
     void startRebuild() {
         rebuilding = true;
         if (isRedis()) {
@@ -534,7 +557,7 @@ final class SimServer extends SimProcess {
         logLengthAtPromotion = 0;
     }
 
-    /** Replaces the server's data by a copy of another server's. */
+    /** Replaces the server's data with a clone of another server. */
     void provision(SimServer from) {
         restored = false;
         if (isRedis()) {
@@ -559,7 +582,7 @@ final class SimServer extends SimProcess {
         boot(50_000_000);
     }
 
-    // ---- replication, the replica's side
+    // ---- replication: replica side
 
     private void disconnectReceiver() {
         BinlogDump current = dump;
@@ -571,7 +594,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Breaks the server's connection to its source. The connection comes back by itself. */
+    /** Drops the connection to the source. The receiver reconnects automatically. */
     void loseConnection() {
         if (isUp() && dump != null) {
             disconnectReceiver();
@@ -592,7 +615,7 @@ final class SimServer extends SimProcess {
                 () -> from.deliver(sourceIncarnation, () -> from.onReplicaConnected(this, incarnation, thisAttempt)));
     }
 
-    /** Handles a replica that has connected, on the source's side. */
+    /** Handles a replica's connection request on the source. */
     private void onReplicaConnected(SimServer replica, int replicaIncarnation, long replicaAttempt) {
         if (starting
                 || !replica.isUp()
@@ -628,7 +651,9 @@ final class SimServer extends SimProcess {
         commitAcknowledged();
     }
 
-    /** Feeds a replica from its position if that is part of this history, and otherwise with a full copy. */
+    /**
+     * Starts a partial resync if the replica's position is part of this server's history, and a full resync otherwise.
+     */
     private void syncRedisReplica(BinlogDump connection, long replicaAttempt) {
         SimServer replica = connection.replica;
         int offset = replica.log.size();
@@ -691,7 +716,8 @@ final class SimServer extends SimProcess {
         caughtUp |= synced;
         sourceLastSeenNanos = eventQueue.now();
         if (connection.source().incarnation() == connection.sourceIncarnation) {
-            // Else these are the last words of a process that has ended: the one after it has no follower by that.
+            // Skip a late message from a source that has exited: it does not make this server a replica of the
+            // restarted process.
             group.world.invariants.onReplicating(this, connection.source());
         }
         truncated &= connection.resyncing;
@@ -801,7 +827,7 @@ final class SimServer extends SimProcess {
         dumps.forEach(this::push);
     }
 
-    /** Lets the server catch up, and ends its lag. */
+    /** Applies the relay log now, and removes the injected apply lag. */
     void applyNow() {
         applyLagNanos = 1_000_000;
         if (isUp() && !isFrozen() && !starting && !brokenApplier) {
@@ -819,7 +845,7 @@ final class SimServer extends SimProcess {
         dumps.forEach(this::push);
     }
 
-    // ---- the source's side
+    // ---- replication: source side
 
     private void onAck(BinlogDump from, int index) {
         from.ackedIndex = Math.max(from.ackedIndex, index);
@@ -829,7 +855,7 @@ final class SimServer extends SimProcess {
     private void commitAcknowledged() {
         while (!pendingCommits.isEmpty()) {
             PendingCommit first = pendingCommits.peek();
-            // A replica that has connected anew counts once: a server keeps acknowledgements by the replica's id.
+            // A replica that has reconnected counts once, because the server tracks acks by server ID.
             long acks = dumps.stream()
                     .filter(d -> d.semiSync && d.ackedIndex > first.index())
                     .map(d -> d.replica)
@@ -877,7 +903,10 @@ final class SimServer extends SimProcess {
         commitAcknowledged();
     }
 
-    /** Connects a client that is no member, unless one is connected. It stays until it is disconnected or the replicas are cut off. */
+    /**
+     * Connects a replication client that is not a member, unless one is already connected. It stays connected until it
+     * or all replicas are disconnected.
+     */
     void connectExternalReplica(ExternalReplicaFaults.ExternalReplica client) {
         if (isResponsive() && !offline && externalReplica == null) {
             externalReplica = client;
@@ -907,15 +936,18 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** The connections as the agent reads them. Only in seeds with {@link ExternalReplicaFaults}; the others cover the fallback to counts. */
+    /**
+     * The replica connections as the agent reads them. Reported only in seeds with {@link ExternalReplicaFaults}; the
+     * other seeds test the fallback to connection counts.
+     */
     private ReplicaConnections replicaConnections() {
         if (!group.world.identifiesReplicas || isRedis()) {
             return ReplicaConnections.UNKNOWN;
         }
         List<ReplicaConnections.Connection> connections = new ArrayList<>();
         for (BinlogDump connection : dumps) {
-            // MariaDB lists the asynchronous connections too. A member's is one only until its agent has corrected
-            // that.
+            // MariaDB also lists asynchronous connections. Those of members are omitted here, because they last only
+            // until the agent enables semi-sync.
             if (!connection.toReplica.broken && connection.semiSync) {
                 connections.add(
                         new ReplicaConnections.Connection(connection.replica.serverId, connection.replica.name));
@@ -927,7 +959,7 @@ final class SimServer extends SimProcess {
         return ReplicaConnections.of(attached(), connections);
     }
 
-    /** Takes a write and acknowledges it at once, if the required number of replicas is attached. */
+    /** Accepts and immediately acknowledges a write if the required number of replicas is connected. */
     private void writeIfEnoughReplicas() {
         if (attached() < requiredAcks) {
             return;
@@ -951,12 +983,12 @@ final class SimServer extends SimProcess {
         clientsConnected = false;
     }
 
-    /** True if the server is a replica that refuses writes and receives from its source. */
+    /** True if the server is read-only and connected to its source. */
     boolean isReplicating() {
         return !writable && dump != null;
     }
 
-    // ---- what an agent can do; each calls back with a sentence where it failed
+    // ---- agent commands; a failed command passes an error message to its callback
 
     interface Callback {
         void complete(@Nullable String problem);
@@ -975,7 +1007,7 @@ final class SimServer extends SimProcess {
             clearSource();
         }
         if (!isMysql()) {
-            // Killing a client there ends its waiting as well.
+            // On MariaDB, killing a client also ends its commit's wait for acks.
             requiredAcks = 0;
             commitAcknowledged();
         }
@@ -983,8 +1015,8 @@ final class SimServer extends SimProcess {
     }
 
     /**
-     * True if commits wait for acknowledgements, and their clients are gone. Such commits are in the server's log, but not yet in its
-     * position, which will include them some day. Only an acknowledgement or the end of the process ends them.
+     * True if commits are waiting for acks, even if their clients have disconnected. Such commits are in the server's
+     * log but not yet in its position, and will appear there later. Only an ack or a process exit ends the wait.
      */
     boolean hasPendingCommits() {
         return !pendingCommits.isEmpty();
@@ -1002,7 +1034,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Sets the server's source to an address at which nobody answers. */
+    /** Models pointing a Redis server at an unreachable source. */
     private void clearSource() {
         master = false;
         source = null;
@@ -1032,7 +1064,7 @@ final class SimServer extends SimProcess {
     void enableWrites(long epoch, int acks) {
         clearTampering();
         if (brokenApplier) {
-            // What it couldn't apply is forgotten with the source that it came from.
+            // Promotion discards the relay log, including the transactions that could not be applied.
             relayLog.forEach(t -> {
                 stored[origin(t)].clear(sequence(t));
                 visible[origin(t)].clear(sequence(t));
@@ -1084,8 +1116,8 @@ final class SimServer extends SimProcess {
     }
 
     /**
-     * Accounts for a new agent, which knows less about a MariaDB server. What the server had received before its start is visible only
-     * until the server follows.
+     * Models an agent restart. The transactions that a MariaDB server received before its own restart are visible only
+     * until it replicates again, so after that a new agent cannot tell what the server lost.
      */
     void onAgentStarted() {
         if (group.kind == PositionKind.MARIADB_GTID && replicatedSinceStart) {
@@ -1122,8 +1154,8 @@ final class SimServer extends SimProcess {
     }
 
     /**
-     * The number of required acks that the agent finds. MySQL and MariaDB count how often they were made to wait for no replica, even if
-     * that was put back since.
+     * The number of required acks that the agent observes. On MySQL and MariaDB, status counters reveal that the
+     * semi-sync wait was disabled, even if it has been enabled again since.
      */
     private int effectiveRequiredAcks() {
         return semiSyncTampered && !isRedis() ? 0 : requiredAcks;
@@ -1136,7 +1168,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Changes a setting behind the arbiter's back. */
+    /** Changes a semi-sync setting without the arbiter's knowledge. */
     void tamper(int kind) {
         if (!isResponsive()) {
             return;
@@ -1153,7 +1185,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Sets the server up as an operator does before there is an agent. */
+    /** Configures the server as an operator would before installing the agent. */
     void configure(@Nullable HostPort from, boolean enableWrites, int acks) {
         source = from;
         receiverEnabled = from != null;
@@ -1167,7 +1199,7 @@ final class SimServer extends SimProcess {
         }
     }
 
-    // ---- what an agent can see
+    // ---- agent observations
 
     private String appliedText() {
         if (isRedis()) {
@@ -1190,7 +1222,7 @@ final class SimServer extends SimProcess {
         if (isRedis()) {
             return offset();
         }
-        // Of what was received and not applied the newest only is known.
+        // MariaDB reports only the newest of the transactions that are received but not applied.
         return isMysql()
                 ? mysqlGtids(visible)
                 : lastStored == 0
@@ -1238,7 +1270,7 @@ final class SimServer extends SimProcess {
                 : Collections.emptySortedMap();
     }
 
-    /** The observation that the server gives now, if it runs. */
+    /** The current observation of the running server. */
     Observation probe() {
         Observation observation = new Observation(
                 new ServerStatus(ServerState.RUNNING, "", instance(), serverId, "1", writable),
@@ -1287,7 +1319,7 @@ final class SimServer extends SimProcess {
         return observation;
     }
 
-    /** The agent's observation of the server when the server doesn't run. */
+    /** The agent's observation of a server that is down, starting or hung. */
     Observation probeProcess() {
         ServerState state = !isUp() ? ServerState.DEAD : starting ? ServerState.STARTING : ServerState.HUNG;
         Observation last = lastRunning;

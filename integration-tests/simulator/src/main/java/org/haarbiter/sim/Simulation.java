@@ -19,7 +19,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
 
-/** One run from one seed: first faults, then everything heals and progress is demanded. */
+/** One simulation run from one seed. It injects faults, then heals them all and checks that every group recovers. */
 public final class Simulation {
     /** Faults that only some seeds inject. A fixed pattern lets a run select those seeds with {@code --from} and {@code --step}. */
     enum ExtraFaults {
@@ -54,10 +54,10 @@ public final class Simulation {
      * The result of a run.
      *
      * @param seed the seed
-     * @param invariant the invariant that broke; null if none did
-     * @param message a description of what happened
-     * @param recentEvents the last events before the end
-     * @param counts how often each kind of event happened
+     * @param invariant the violated invariant; null if the run passed
+     * @param message a description of the violation
+     * @param recentEvents the last events of the run
+     * @param counts the number of events of each kind
      */
     public record Result(
             long seed,
@@ -73,7 +73,10 @@ public final class Simulation {
         return run(seed, 0, false);
     }
 
-    /** With {@code fleetSize} groups the scenario is a mass failure, and groups move; with 0 the seed draws the number and the faults. */
+    /**
+     * Runs one seed. A positive {@code fleetSize} simulates a mass failure and group moves with that many groups. With
+     * 0, the seed determines the number of groups and the faults.
+     */
     static Result run(long seed, int fleetSize, boolean keepTrace) {
         SeededRandom random = new SeededRandom(seed);
         boolean mysql = random.percent(65);
@@ -94,7 +97,8 @@ public final class Simulation {
                                 ? PositionKind.REPLICATION_OFFSET
                                 : mysql ? PositionKind.MYSQL_GTID : PositionKind.MARIADB_GTID,
                         policy,
-                        // Without a log that is lossless nothing else would stop a server whose agent is gone.
+                        // A group that is not lossless needs a watchdog: nothing else stops writes when the agent is
+                        // down.
                         !lossless || random.percent(30),
                         initialAcks,
                         random.percent(90) ? QuorumLossPolicy.PEER_LEASE : QuorumLossPolicy.FENCE,
@@ -225,8 +229,8 @@ public final class Simulation {
     }
 
     /**
-     * Rebuilds servers that hold more than an open primary. Such a server waits for an operator, who has it rebuilt or provisions it by
-     * hand.
+     * Rebuilds servers that have errant transactions or have diverged from the primary. This takes an operator, who
+     * either requests a rebuild or provisions the server manually.
      */
     private static void rebuildDiverged(World world, SimGroup group, Group committed) {
         SimServer primary = group.server(committed.primary());
@@ -236,7 +240,7 @@ public final class Simulation {
                 continue;
             }
             if (member == null) {
-                // Nobody rebuilds what was removed, and joins only where it fits.
+                // A removed member is not rebuilt, and can rejoin only if its data is consistent with the primary's.
                 if (committed.history().membership().removed().contains(server.name)) {
                     if (world.random.percent(10)) {
                         world.count("reprovisioned-removed");
@@ -250,7 +254,7 @@ public final class Simulation {
                 continue;
             }
             if (server == primary) {
-                // It may have diverged from an earlier one, and was promoted all the same.
+                // The server may have been promoted although it had diverged from an earlier primary.
                 server.diverged = false;
             } else if (server.diverged) {
                 world.count("reprovisioned-diverged");
@@ -259,8 +263,8 @@ public final class Simulation {
                     && member.donor() == null
                     && (server.firstMissingFrom(primary) != 0
                             || server.rebuilding
-                            // What a primary's commits wait for isn't in its position, and this one alone could
-                            // acknowledge it.
+                            // Commits that wait for an ack are not in the primary's position, so they look errant on
+                            // this server, which may be the only one that could acknowledge them.
                             || world.explainJoin(group).startsWith(server.name + " has errant transactions "))) {
                 world.command(
                         new AdminCommand.Rebuild(group.name, server.name, null, 0, "operator", "errant transactions"));
@@ -268,7 +272,9 @@ public final class Simulation {
         }
     }
 
-    /** Guesses the group's primary. Restarted Redis servers all follow no source, so there the server that takes writes is the primary. */
+    /**
+     * Guesses the group's primary. Restarted Redis servers have no source, so for Redis the writable server is chosen.
+     */
     private static SimServer likelyPrimary(World world, SimGroup group) {
         SimServer randomServer = group.servers.get(world.random.nextInt(group.servers.size()));
         return group.kind.resyncsAutomatically()
@@ -279,12 +285,15 @@ public final class Simulation {
                 : randomServer;
     }
 
-    /** The time that an operator waits after ordering a promotion. An impossible promotion is given up only after its limit. */
+    /**
+     * How long the operator waits after a promote command. A promotion that cannot succeed is aborted only after its
+     * timeout.
+     */
     private static final long PROMOTE_WAIT = 4 * SECOND;
 
     private static final Pattern REMEDY = Pattern.compile("hactl promote \\S+ (\\S+) --accept-data-loss");
 
-    /** Acts as a watching operator: ends pauses, names the primary, and accepts a loss if nothing else helps. */
+    /** Simulates an operator who resumes paused groups, promotes a member, and accepts data loss as a last resort. */
     private static void runOperator(World world, long healedNanos) {
         world.eventQueue.schedule(SECOND / 2, () -> {
             for (SimGroup group : world.groups) {
@@ -303,7 +312,7 @@ public final class Simulation {
                 if (committed != null) {
                     rebuildDiverged(world, group, committed);
                 }
-                // What was ordered takes its time.
+                // Allow time for automatic recovery and for the last promote command.
                 boolean waiting = world.eventQueue.now()
                         < Math.max(healedNanos + GRACE_PERIOD, group.lastPromoteNanos + PROMOTE_WAIT);
                 if (world.restores > 0) {
@@ -334,7 +343,7 @@ public final class Simulation {
                 } else if (!waiting && world.explain(group).contains("accept-data-loss")) {
                     world.count("operator-accepted-data-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);
-                    // One that was chosen and can't open is given up by a command that loses nothing.
+                    // Exception: the command that abandons a candidate that cannot become writable loses no data.
                     if (completeServer != null && !world.isBlockedBy(group, Rule.CANDIDATE_LOST)) {
                         throw new InvariantChecker.Violation(
                                 "17 no needless data-loss override",

@@ -29,18 +29,18 @@ import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.jspecify.annotations.Nullable;
 
-/** Masters, groups, agents, servers, network, clients and DNS, all in one timeline. */
+/** The simulated environment: masters, groups, agents, servers, network, clients and DNS, driven by one event queue. */
 final class World {
 
     /**
-     * The shape of a world.
+     * The configuration of a simulated environment.
      *
-     * @param initialAcks the number of acknowledgements that the group's first member waits for, if that member is open before adoption; -1 if
-     *     it comes up fenced
-     * @param hasWatchdog true if a service manager fences servers whose agents end or stand still
-     * @param onQuorumLoss the masters' policy
-     * @param groups the number of groups. If there are several, only a few may switch at once, and a group that failed over waits before
-     *     its next failover
+     * @param initialAcks the required acks of the group's first member if it is writable before adoption; -1 if it
+     * starts fenced
+     * @param hasWatchdog true if a service manager fences servers whose agents exit or hang
+     * @param onQuorumLoss the policy that applies when the masters lose their quorum
+     * @param groups the number of groups. With 2 to 10 groups, a low switch concurrency limit and a failover cooldown
+     * apply
      * @param probeFaults true if agents probe through {@link SimProbe}, and responses may be late, missing or partial
      */
     record Config(
@@ -69,7 +69,7 @@ final class World {
     /** Whether agents report a source that they cannot connect to. */
     boolean checksConnectivity;
 
-    /** Whether agents report the connections that acknowledge, and not only their number. */
+    /** Whether agents identify the connections of sync replicas, instead of only counting them. */
     boolean identifiesReplicas;
 
     final TreeMap<String, String> sites = new TreeMap<>();
@@ -80,7 +80,9 @@ final class World {
     /** True while no master can start, because all are being restored. */
     boolean mastersLost;
 
-    /** How often the masters were restored. Messages of the masters before a restore do not arrive after it. */
+    /**
+     * The number of times that the masters were restored. Responses sent before a restore are not delivered after it.
+     */
     int restores;
 
     World(Config config, SeededRandom random, boolean keepTrace) {
@@ -135,12 +137,18 @@ final class World {
         }
     }
 
-    /** True for a fleet that has the usual mass-failure limits. Its clients write less often, or it would be too slow to simulate. */
+    /**
+     * True for a large fleet, which uses the default mass-failure settings. Its clients write less often to keep the
+     * simulation fast.
+     */
     boolean isLarge() {
         return config.groups() > 10;
     }
 
-    /** Takes a released group over. These masters act as the other cluster too: they know nothing of the group but its agents' reports. */
+    /**
+     * Takes over a released group. The same masters act as the receiving arbiter cluster, which knows the group only
+     * from its agents' reports.
+     */
     void takeOver(SimGroup group) {
         if (invariants.latestState().registeredGroup(group.name) != null) {
             command(new AdminCommand.TakeOverGroup(group.name, true, "operator", "group move"));
@@ -217,7 +225,7 @@ final class World {
         });
     }
 
-    /** Sends an agent's request to another agent of its group. The answer comes back the same way. */
+    /** Sends a peer lease request to another agent of the group, and delivers the response. */
     void sendPeerRequest(SimAgent from, SimAgent to, PeerLeaseRequest request) {
         String requester = from.server.name;
         String grantor = to.server.name;
@@ -233,7 +241,7 @@ final class World {
                 }));
     }
 
-    /** Starts the server again after a while, as its own supervisor does. */
+    /** Restarts the server after a random delay, as a service manager would. */
     void supervise(SimServer server) {
         long delay = healed || recoveryRandom.percent(70)
                 ? recoveryRandom.millis(100, 2_000)
@@ -262,8 +270,8 @@ final class World {
     @Nullable
     CommandOutcome command(AdminCommand command) {
         SimMaster leader = leader();
-        // A command overrides the protection of a log that may be outdated, so operators wait until the members are
-        // back.
+        // A command overrides the protection against an outdated log, so after a restore the operator waits until all
+        // faults have healed.
         if (leader == null || (restores > 0 && !healed)) {
             return null;
         }
@@ -273,7 +281,7 @@ final class World {
         return outcome;
     }
 
-    /** The obstacles for a group, as the leader's rules explain them. */
+    /** The leader's explanations of the rules that fire or block for the group. */
     String explain(SimGroup group) {
         SimMaster leader = leader();
         if (leader == null) {

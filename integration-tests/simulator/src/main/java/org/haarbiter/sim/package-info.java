@@ -1,6 +1,6 @@
 /**
- * The simulator: the real cores of masters and agents, on one thread, from one seed, in a world whose time, network,
- * servers and faults are made up. Nothing here reads a clock or draws chance from anywhere but the seed.
+ * The deterministic simulator. It runs the production cores of masters and agents on one thread, with simulated time,
+ * network, servers and faults. No code here reads a real clock, and all randomness derives from one seed.
  */
 @NullMarked
 package org.haarbiter.sim;

@@ -58,8 +58,8 @@ public final class TestReport {
     }
 
     /**
-     * What a test may need and a machine may lack. A skip is expected only if its reason begins with {@code needs} and one of these
-     * phrases, and the machine really lacks that prerequisite.
+     * A test prerequisite that a machine may lack. A skip is expected only if its reason begins with {@code needs} and
+     * one of these phrases, and the machine really lacks that prerequisite.
      */
     enum Prerequisite {
         ROOT("root"),
@@ -87,7 +87,9 @@ public final class TestReport {
             this.phrase = phrase;
         }
 
-        /** Asks the machine itself, not the code under test: a bug in that code must not excuse a skip. */
+        /**
+         * Checks the machine directly, without the code under test, so that a bug in that code cannot justify a skip.
+         */
         boolean isMissing() throws IOException {
             return switch (this) {
                 case ROOT -> !"root".equals(System.getProperty("user.name"));
@@ -122,7 +124,9 @@ public final class TestReport {
             return value.group(1);
         }
 
-        /** False also if the kernel's configuration is not published. */
+        /**
+         * True if the kernel was built with the option; false if not, or if the kernel configuration is unavailable.
+         */
         private static boolean kernelHas(String option) throws IOException {
             Path compressed = Path.of("/proc/config.gz");
             if (!Files.isReadable(compressed)) {
@@ -142,10 +146,11 @@ public final class TestReport {
     /**
      * Reads the reports of a run.
      *
-     * @param home the checkout; every report under {@code MODULE/target} counts, so those of earlier runs must have been deleted
-     * @param tier decides which test classes must have run
+     * @param home the checkout; every report under {@code MODULE/target} counts, so those of earlier runs must have
+     * been deleted
+     * @param tier determines which test classes must have run
      * @param log Maven's output
-     * @param errors what else went wrong in the run, one sentence each; any of them fails it
+     * @param errors messages for other errors in the run; any of them fails the run
      * @param missing the prerequisites that this machine lacks
      */
     TestReport(Path home, Tier tier, String log, List<String> errors, Set<Prerequisite> missing) throws IOException {
@@ -310,7 +315,7 @@ public final class TestReport {
         classes.add(new ClassTime(className, Double.parseDouble(suite.getAttribute("time"))));
         List<Element> tests = children(suite, "testcase");
         if (tests.isEmpty()) {
-            // All that Surefire records of a failed assumption in @BeforeAll.
+            // Surefire records a failed assumption in @BeforeAll only as a suite without test cases.
             addSkip(simpleName(className), "the whole class, without a reason; make assumptions in @BeforeEach");
         }
         for (Element test : tests) {

@@ -13,8 +13,8 @@ import org.haarbiter.common.model.HostPort;
 import org.xbill.DNS.Name;
 
 /**
- * A real BIND that serves one zone: a primary that takes signed updates, or a secondary of one. Each change is told to the
- * secondaries at once. Threads: any.
+ * A real BIND server for one zone: either a primary that accepts signed updates, or a secondary. A primary notifies its
+ * secondaries of each change immediately. Thread-safe.
  */
 public final class BindServer implements AutoCloseable {
 
@@ -78,7 +78,7 @@ public final class BindServer implements AutoCloseable {
                 + "  allow-transfer { key \"" + key.name() + "\"; };\n"
                 + (secondaries.isEmpty() ? "  notify no;\n" : "  notify explicit; also-notify { " + notifyList + "};\n")
                 + "};\n";
-        // A short negative TTL: a name that didn't exist a moment ago must not stay unknown to resolvers.
+        // Use a short negative TTL, so that resolvers find a newly created name quickly.
         String zoneFile =
                 "$TTL 1\n" + "@ SOA ns1 hostmaster 1 60 5 86400 1\n" + "@ NS ns1\n" + "ns1 A " + address.host() + "\n";
         return new BindServer(directory, address, zone, host, configuration, zoneFile);
@@ -117,12 +117,12 @@ public final class BindServer implements AutoCloseable {
                 + "controls { };\n";
     }
 
-    /** The address at which the server answers. */
+    /** The address on which the server listens. */
     public HostPort address() {
         return address;
     }
 
-    /** The server's zone, without the last dot. */
+    /** The server's zone, without the trailing dot. */
     public String zone() {
         return zone;
     }
@@ -149,8 +149,8 @@ public final class BindServer implements AutoCloseable {
     }
 
     /**
-     * Adds the server's address to the loopback interface if necessary. BIND asks the kernel for the addresses, and the kernel lists
-     * only 127.0.0.1 of that network.
+     * Adds the server's address to the loopback interface if necessary. BIND listens only on configured interface
+     * addresses, and by default 127.0.0.1 is the only one in 127.0.0.0/8.
      */
     private void configureAddress() throws IOException {
         if (!host.ownsLoopback()
@@ -166,7 +166,7 @@ public final class BindServer implements AutoCloseable {
         }
     }
 
-    /** Waits until the server serves the zone. Throws with the end of its log when the limit passes. */
+    /** Waits until the server serves the zone. On timeout, throws with the tail of the server's log. */
     public void awaitReady(Duration timeout) throws IOException {
         AtomicReference<IOException> lastError = new AtomicReference<>();
         boolean ready = Polling.becomesTrue(timeout, Duration.ofMillis(5), () -> {
@@ -189,7 +189,7 @@ public final class BindServer implements AutoCloseable {
         }
     }
 
-    /** The address that this very server gives for a name; empty when it has none. Asks again while no answer comes. */
+    /** Resolves a name on this server; empty if the name has no address. Retries failed queries for up to 10 s. */
     public Optional<String> lookUp(String name) throws IOException {
         long deadline = System.nanoTime() + LOOKUP_TIMEOUT.toNanos();
         while (true) {
@@ -204,7 +204,7 @@ public final class BindServer implements AutoCloseable {
         }
     }
 
-    /** Looks up a name's address with a single query, which a busy machine may leave unanswered. */
+    /** Resolves a name with a single query, which may time out on a busy machine. */
     private Optional<String> lookUpOnce(String name) throws IOException {
         try {
             return host.call(() -> {
@@ -220,7 +220,7 @@ public final class BindServer implements AutoCloseable {
         }
     }
 
-    /** Sends SIGSTOP and returns when every thread stands still. */
+    /** Sends SIGSTOP and waits until all threads have stopped. */
     public void freeze() {
         process.freeze();
     }
@@ -235,7 +235,7 @@ public final class BindServer implements AutoCloseable {
         process.kill9();
     }
 
-    /** Kills the server, waits for its end and removes the address that was added for it. */
+    /** Kills the server, waits for it to exit, and removes the loopback address that was added for it. */
     @Override
     public void close() throws IOException {
         process.close();

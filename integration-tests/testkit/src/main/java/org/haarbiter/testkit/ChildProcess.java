@@ -20,10 +20,11 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A server as a child process: started, frozen, killed, started again. Its output goes to a log file. Whatever still
- * runs when this JVM ends is killed. The pid is the server's own: the shell in between replaces itself.
+ * A server child process that can be started, frozen, killed and restarted. Its output goes to a log file. It is killed
+ * if it is still running when this JVM exits. The pid is that of the server, because the wrapper shell uses {@code
+ * exec}.
  *
- * <p>Threads: any; calls are taken one at a time.
+ * <p>Thread-safe.
  */
 public final class ChildProcess implements AutoCloseable {
 
@@ -37,17 +38,19 @@ public final class ChildProcess implements AutoCloseable {
     private static final Set<ChildProcess> RUNNING = ConcurrentHashMap.newKeySet();
 
     static {
-        // Loading the native library takes 100 ms and more: now, not between a fault's time stamp and the fault.
+        // Load the native library now. That takes 100 ms or more, which must not fall between a fault's timestamp and
+        // the fault.
         LibC.INSTANCE.kill(Math.toIntExact(ProcessHandle.current().pid()), 0);
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(() -> RUNNING.forEach(ChildProcess::kill9), "child-process-cleanup"));
     }
 
     /**
-     * The supervision that a service manager gives the process. The process is checked ten times a second.
+     * Restart rules that emulate a service manager. The process is checked every 100 ms.
      *
-     * @param restartCode the exit code after which the process is started again
-     * @param startRequest a file that starts the process again if it appears while the process doesn't run; the file is deleted
+     * @param restartCode the exit code that triggers a restart
+     * @param startRequest a file that triggers a start if it appears while the process is down; the file is then
+     * deleted
      */
     public record Supervision(int restartCode, Path startRequest) {}
 
@@ -65,7 +68,7 @@ public final class ChildProcess implements AutoCloseable {
     private final @Nullable Supervision supervision;
     private final boolean isLauncher;
     private @Nullable Process process;
-    /** The process that the launcher has started; null until it was seen. */
+    /** The server process that the launcher started; null until it is found. */
     private @Nullable ProcessHandle launchedServer;
 
     private boolean closed;
@@ -81,14 +84,14 @@ public final class ChildProcess implements AutoCloseable {
         this(name, host, command, log, null);
     }
 
-    /** Creates a process that isn't started yet, with a supervision that starts it again. */
+    /** Creates a process that is not started yet, and that is restarted according to {@code supervision}. */
     public ChildProcess(String name, Host host, List<String> command, Path log, @Nullable Supervision supervision) {
         this(name, host, command, log, supervision, false);
     }
 
     /**
-     * Creates a process for a launcher: a program that starts the server as its only Java child, and ends right after it. Signals and
-     * the pid refer to the server, from the moment it exists.
+     * Creates a process for a launcher: a program that starts the server as its only Java child, and exits when the
+     * server does. Once the server exists, signals and the pid refer to it.
      */
     static ChildProcess launcher(String name, Host host, List<String> command, Path log) {
         return new ChildProcess(name, host, command, log, null, true);
@@ -106,7 +109,7 @@ public final class ChildProcess implements AutoCloseable {
         this.log = log;
         this.supervision = supervision;
         List<String> fullCommand = new ArrayList<>(host.commandPrefix());
-        // A core dump of a server of some gigabytes would delay the noticing of its death.
+        // Disable core dumps: dumping several gigabytes would delay detection of the exit.
         fullCommand.addAll(List.of("sh", "-c", "ulimit -c 0; exec \"$@\"", "sh"));
         fullCommand.addAll(command);
         this.command = List.copyOf(fullCommand);
@@ -119,7 +122,7 @@ public final class ChildProcess implements AutoCloseable {
             thread.start();
         }
 
-        /** Starts the thread, once. */
+        /** Triggers class initialization, which starts the thread once. */
         static void ensureStarted() {}
 
         private static void run() {
@@ -144,7 +147,7 @@ public final class ChildProcess implements AutoCloseable {
         }
     }
 
-    /** Starts the process; does nothing if it runs. */
+    /** Starts the process unless it is already running. */
     public synchronized void start() throws IOException {
         if (isAlive()) {
             return;
@@ -155,13 +158,13 @@ public final class ChildProcess implements AutoCloseable {
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
                 .redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")));
         if (supervision != null) {
-            // Tells a MySQL server that its parent starts it again.
+            // Tells mysqld that a supervisor will restart it.
             builder.environment()
                     .put(
                             "MYSQLD_PARENT_PID",
                             String.valueOf(ProcessHandle.current().pid()));
             Supervisor.ensureStarted();
-            // Asked for while it ran.
+            // Discard a start request that was made while the process was running.
             Files.deleteIfExists(supervision.startRequest());
         }
         launchedServer = null;
@@ -199,8 +202,8 @@ public final class ChildProcess implements AutoCloseable {
     }
 
     /**
-     * Sends SIGSTOP: the process keeps its sockets and does nothing. Returns when all its threads stand still, which is within
-     * a millisecond or so: until then one of them may still answer.
+     * Sends SIGSTOP, which suspends the process but leaves its sockets open. Waits until all threads have stopped
+     * (about a millisecond), because until then a thread may still respond.
      */
     public void freeze() {
         signal(SIGSTOP);
@@ -218,16 +221,17 @@ public final class ChildProcess implements AutoCloseable {
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc/" + pid + "/task"))) {
             for (Path thread : threads) {
                 String stat = Files.readString(thread.resolve("stat"), StandardCharsets.ISO_8859_1);
-                // The state is the letter behind the name, which stands in parentheses and may hold some itself.
+                // The state letter follows the command name, which is in parentheses and may itself contain
+                // parentheses.
                 char state = stat.charAt(stat.lastIndexOf(')') + 2);
-                // R and S are running; D waits for a disk and stops before it does anything else.
+                // R and S have not stopped yet. A thread in D (uninterruptible I/O) stops before it runs again.
                 if (state == 'R' || state == 'S') {
                     return false;
                 }
             }
             return true;
         } catch (IOException | DirectoryIteratorException e) {
-            // A thread or the process ended while it was looked at: look again, as long as the caller's limit lets us.
+            // A thread or the process exited during the scan. The caller retries until its deadline.
             return false;
         }
     }
@@ -238,9 +242,8 @@ public final class ChildProcess implements AutoCloseable {
     }
 
     private synchronized void signal(int signal) {
-        // The child is reaped only by this JVM's own watcher: while isAlive says yes, the pid is still the child's. A
-        // launcher
-        // reaps its own just before its end.
+        // Only this JVM reaps the child, so the pid cannot have been reused while isAlive() is true. A launcher reaps
+        // the server just before it exits, so the server is checked separately.
         if (isAlive()) {
             int pid = Math.toIntExact(pid());
             if (launchedServer == null || launchedServer.isAlive()) {
@@ -249,7 +252,7 @@ public final class ChildProcess implements AutoCloseable {
         }
     }
 
-    /** Waits for the end of the process; throws when the limit passes. */
+    /** Waits for the process to exit; throws on timeout. */
     public void awaitExit(Duration timeout) throws IOException {
         Process current;
         synchronized (this) {
@@ -295,7 +298,7 @@ public final class ChildProcess implements AutoCloseable {
         return process;
     }
 
-    /** Kills the process and waits for its end. */
+    /** Kills the process and waits for it to exit. */
     @Override
     public void close() throws IOException {
         synchronized (this) {

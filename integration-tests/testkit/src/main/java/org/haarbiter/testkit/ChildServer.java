@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
-/** The base of all kinds of database server: a child process with a directory of its own. */
+/** The base class of database servers that run as a child process in their own directory. */
 abstract class ChildServer implements DatabaseServer {
 
     private static final int MAX_SOCKET_PATH = 107;
@@ -47,17 +47,17 @@ abstract class ChildServer implements DatabaseServer {
         return spec.directory().resolve("start-requested").toAbsolutePath();
     }
 
-    /** The whole configuration file. */
+    /** The contents of the configuration file. */
     abstract String configuration();
 
-    /** Makes the data directory. */
+    /** Initializes the data directory. */
     abstract void createDataDir() throws IOException;
 
     /**
      * Probes the server as root.
      *
-     * @return the reason why the server doesn't answer yet; null if it answers
-     * @throws IOException if the server will never answer
+     * @return the reason why the server is not ready yet; null if it is ready
+     * @throws IOException if the server will never become ready
      */
     abstract @Nullable Exception checkReady() throws IOException;
 

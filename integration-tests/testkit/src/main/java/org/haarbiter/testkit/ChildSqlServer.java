@@ -9,12 +9,12 @@ import java.sql.Statement;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The base of MySQL and MariaDB servers: programs beside the server, and JDBC. */
+/** The base class of MySQL and MariaDB servers. Provides the location of their tools, and JDBC access. */
 abstract class ChildSqlServer extends ChildServer implements SqlServer {
 
     private static final int ACCESS_DENIED = 1045;
 
-    /** The exit code of a server that wants to be started again, as after CLONE. */
+    /** The exit code with which the server requests a restart, for example after CLONE. */
     private static final int RESTART_EXIT_CODE = 16;
 
     private static final int IDS_PER_GENERATION = 1_000;
@@ -54,7 +54,7 @@ abstract class ChildSqlServer extends ChildServer implements SqlServer {
 
     @Override
     public void startEmpty() throws IOException {
-        // With the number of the server before, it would pass over that one's transactions as its own.
+        // Use a new server ID. With the old one, the server would skip its predecessor's transactions as its own.
         generation++;
         super.startEmpty();
     }

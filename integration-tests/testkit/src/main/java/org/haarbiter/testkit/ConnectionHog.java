@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
 
-/** A client that opens connections to a server as the application, and keeps them. Threads: one. */
+/** A client that opens connections to a server as the application user and holds them. Not thread-safe. */
 public final class ConnectionHog implements AutoCloseable {
 
     private static final int TIMEOUT_MILLIS = 2_000;
@@ -13,7 +13,7 @@ public final class ConnectionHog implements AutoCloseable {
 
     private ConnectionHog() {}
 
-    /** Opens connections until the server takes no more, or until the given maximum is reached. */
+    /** Opens connections until the server rejects one or the given maximum is reached. */
     public static ConnectionHog open(DataClient client, HostPort server, int maxConnections, Host host)
             throws DataClient.Failure {
         ConnectionHog hog = new ConnectionHog();
@@ -42,7 +42,7 @@ public final class ConnectionHog implements AutoCloseable {
         return this;
     }
 
-    /** The number of connections that the crowd keeps. */
+    /** The number of open connections. */
     public int size() {
         return connections.size();
     }

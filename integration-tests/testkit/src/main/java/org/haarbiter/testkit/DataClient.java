@@ -7,8 +7,8 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.HistoryChecker.Writer;
 
 /**
- * The client through which {@link WriteWorkload} and {@link ReadWorkload} speak with servers of one kind. Threads: any. A session belongs
- * to one thread, but any thread may abort it.
+ * The engine-specific client that {@link WriteWorkload} and {@link ReadWorkload} use. Thread-safe. A session belongs to
+ * one thread, but any thread may abort it.
  */
 public interface DataClient {
 
@@ -17,17 +17,17 @@ public interface DataClient {
         return new JdbcDataClient();
     }
 
-    /** A client that writes to a sorted set in Redis. A write counts as acknowledged as soon as the primary says so. */
+    /** A client that writes to a sorted set in Redis. A write counts as acknowledged as soon as the primary replies. */
     static DataClient redis() {
         return new RedisDataClient(0, 0);
     }
 
     /**
-     * A client that writes to a sorted set in Redis. A write counts as acknowledged when the given number of replicas confirm it. If
-     * they don't confirm it in time, its outcome is unknown.
+     * A client that writes to a sorted set in Redis. A write counts as acknowledged when the given number of replicas
+     * confirm it. If {@code WAIT} times out, the outcome is unknown.
      *
      * @param replicas at least 1
-     * @param waitMillis 1 or more, and less than the limit for an answer
+     * @param waitMillis at least 1, and less than the socket timeout
      */
     static DataClient redisWithWait(int replicas, int waitMillis) {
         if (replicas < 1 || waitMillis < 1) {
@@ -43,8 +43,8 @@ public interface DataClient {
     }
 
     /**
-     * The pause between two attempts, in ms. A shorter pause takes the processor from the servers that the client waits for, since both
-     * are on this machine. A longer pause adds to the outage.
+     * The delay between retries, in ms. A shorter delay takes CPU time from the servers, which run on the same machine.
+     * A longer delay adds to the measured outage.
      */
     default int retryMillis() {
         return 5;
@@ -58,7 +58,7 @@ public interface DataClient {
     /** Logs in to a server as the application. Both timeouts are in milliseconds, at least 1. */
     Session connect(HostPort server, int connectTimeoutMillis, int socketTimeoutMillis) throws Failure;
 
-    /** The numbers from {@code firstId} on that a server holds, asked as root. */
+    /** The IDs from {@code firstId} upward that the server stores, queried as root. */
     Set<Long> storedIds(DatabaseServer server, long firstId) throws IOException;
 
     /** A summary of all data of a server, queried as root. Two servers with the same data have the same summary. */
@@ -67,25 +67,25 @@ public interface DataClient {
     /** One connection. */
     interface Session {
 
-        /** Writes a number that was never written before; returns when that is acknowledged. */
+        /** Writes an ID that was never written before, and returns when the write is acknowledged. */
         void write(long id) throws Failure;
 
-        /** The largest written number of each given writer, read in one query; 0 for none. */
+        /** The highest stored ID of each given writer, read in one query; 0 for none. */
         List<Long> latestIds(List<Writer> writers) throws Failure;
 
-        /** Sends a request that a working server refuses. */
+        /** Sends a request that a healthy server rejects. */
         void sendInvalidRequest() throws Failure;
 
-        /** Whether the server still answers, within a second or the session's own limit; false when it doesn't. */
+        /** True if the server responds within a second or the session's socket timeout, depending on the client. */
         boolean ping() throws Failure;
 
-        /** Drops the connection without a goodbye, which a frozen server would never answer. */
+        /** Drops the connection without a graceful close, which would block on a frozen server. */
         void abort() throws Failure;
     }
 
     /** The outcome of an unacknowledged request. */
     enum Kind {
-        /** The server refused the request and did nothing. The connection can be used again. */
+        /** The server rejected the request without executing it. The connection is still usable. */
         REJECTED,
         /** The server has the write, but may lose it. The connection can be used again. */
         UNKNOWN,

@@ -6,8 +6,8 @@ import java.time.Duration;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * A real database server. It starts fenced, as the arbiter requires: it takes no writes and follows no source. That holds for each
- * start, also after a kill. Threads: any.
+ * A real database server. As the arbiter requires, it always starts fenced, even after a kill: it is read-only and does
+ * not replicate. Thread-safe.
  */
 public interface DatabaseServer extends AutoCloseable {
 
@@ -32,13 +32,13 @@ public interface DatabaseServer extends AutoCloseable {
     /** Whether the process exists; true also while it is frozen. */
     boolean isAlive();
 
-    /** Starts the process and returns at once. The first start creates the data directory before that. */
+    /** Starts the process without waiting for it to be ready. The first start initializes the data directory first. */
     void start() throws IOException;
 
-    /** Kills the process if it runs, waits for its end and starts it again. */
+    /** Kills the process if it is running, waits for it to exit, and starts it again. */
     void restart() throws IOException;
 
-    /** Kills the process if it runs, and starts a new server in its place that holds nothing yet. */
+    /** Kills the process if it is running, and starts a new, empty server in its place. */
     void startEmpty() throws IOException;
 
     /** Sends SIGKILL and returns at once. */
@@ -47,16 +47,19 @@ public interface DatabaseServer extends AutoCloseable {
     /** Sends SIGTERM and returns at once. */
     void terminate();
 
-    /** Sends SIGSTOP and returns when every thread stands still. */
+    /** Sends SIGSTOP and waits until all threads have stopped. */
     void freeze();
 
     /** Sends SIGCONT. */
     void thaw();
 
-    /** Waits until the server answers root. Throws with the end of its error log if the server ends or the limit passes. */
+    /**
+     * Waits until the server responds to root. Throws with the tail of the error log if the server exits or the timeout
+     * expires.
+     */
     void awaitReady(Duration timeout) throws IOException;
 
-    /** Waits until the process is gone; throws when the limit passes. */
+    /** Waits for the process to exit; throws on timeout. */
     void awaitExit(Duration timeout) throws IOException;
 
     /**
@@ -68,10 +71,10 @@ public interface DatabaseServer extends AutoCloseable {
     /** Makes the server the writable primary manually, without the arbiter: for tests of the testkit and for comparison. */
     void enableWritesManually() throws IOException;
 
-    /** Starts replication from this source by hand and allows reads. */
+    /** Starts replication from the given source manually, without the arbiter, and allows reads. */
     void replicateManually(DatabaseServer source) throws IOException;
 
-    /** Kills the server and waits for its end; the directory stays. */
+    /** Kills the server and waits for it to exit. The directory is kept. */
     @Override
     void close() throws IOException;
 }

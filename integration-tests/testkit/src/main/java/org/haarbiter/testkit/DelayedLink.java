@@ -17,9 +17,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A link that carries every frame between two network interfaces, in both directions, delayed and in order. It replaces the
- * kernel's own delay (netem), which not every kernel has. Frames pass exactly as the kernel hands them over, unfinished checksums
- * and large segments included. So the hosts behind the link notice nothing but the delay.
+ * Forwards frames between two network interfaces in both directions, in order and with a delay. It replaces netem,
+ * which not every kernel has. Frames are forwarded unchanged, including offloaded checksums and oversized segments, so
+ * the hosts observe only the delay.
  */
 final class DelayedLink implements AutoCloseable {
 
@@ -83,10 +83,10 @@ final class DelayedLink implements AutoCloseable {
                 if (length > 0) {
                     long jitter = Math.round((2 * random.nextDouble() - 1) * jitterNanos);
                     long due = System.nanoTime() + delayNanos + jitter;
-                    // Not before the one that came before it: a link keeps the order.
+                    // Jitter must not reorder frames.
                     lastDue = due - lastDue > 0 ? due : lastDue;
                     if (!frames.offer(new Frame(ByteBuffer.wrap(Arrays.copyOf(buffer, length)), lastDue))) {
-                        // A full link loses the frame, as a real one does; time must pass before there is room.
+                        // The queue is full: drop the frame, as a real link does, and back off briefly.
                         LockSupport.parkNanos(1_000L);
                     }
                 }
@@ -180,7 +180,7 @@ final class DelayedLink implements AutoCloseable {
                 .array();
     }
 
-    /** The length of the frame; 0 when none came. */
+    /** Receives a frame and returns its length; 0 on timeout or error. */
     private static int receive(int socket, byte[] buffer) {
         try {
             return LibC.INSTANCE.recv(socket, buffer, buffer.length, 0);
@@ -188,7 +188,7 @@ final class DelayedLink implements AutoCloseable {
             if (e.getErrorCode() == EAGAIN) {
                 return 0;
             }
-            // The interface went down or away: there is nothing to carry until the link is closed.
+            // The interface is down or was removed. Back off to avoid spinning until the link is closed.
             LockSupport.parkNanos(1_000_000L);
             return 0;
         }
@@ -198,12 +198,12 @@ final class DelayedLink implements AutoCloseable {
         try {
             LibC.INSTANCE.send(socket, frame, frame.length, 0);
         } catch (LastErrorException e) {
-            // No room, or the interface is down: the frame is lost, as on a real link. The next may fare better.
+            // The send buffer is full or the interface is down: drop the frame, as a real link does.
             LockSupport.parkNanos(1_000L);
         }
     }
 
-    /** Closes the link. Frames that are under way are lost. */
+    /** Closes the link. Frames in flight are lost. */
     @Override
     public void close() {
         running = false;

@@ -18,8 +18,8 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.Type;
 
 /**
- * Asks one DNS server for the address of a name, each time anew: no cache, no search list, one datagram each way.
- * Threads: one.
+ * Resolves one name on one DNS server. Each lookup is a single UDP query, without a cache or search list. Not
+ * thread-safe.
  */
 public final class DnsPrimaryResolver implements AutoCloseable {
 
@@ -30,7 +30,7 @@ public final class DnsPrimaryResolver implements AutoCloseable {
     private final DatagramSocket socket;
     private final byte[] response = new byte[MAX_RESPONSE_BYTES];
 
-    /** Creates a lookup whose socket belongs to the host of the calling thread. */
+    /** Creates a resolver whose socket is in the network namespace of the calling thread. */
     public DnsPrimaryResolver(HostPort server, Name name, Duration timeout) throws IOException {
         this.name = name;
         this.timeoutMillis = Math.toIntExact(timeout.toMillis());
@@ -38,7 +38,7 @@ public final class DnsPrimaryResolver implements AutoCloseable {
         socket.connect(new InetSocketAddress(server.host(), server.port()));
     }
 
-    /** The first address of the name; empty when the server says that there is none. */
+    /** The first address of the name; empty if the server reports none. */
     public Optional<String> resolve() throws IOException {
         Message query = Message.newQuery(Record.newRecord(name, Type.A, DClass.IN));
         byte[] wire = query.toWire();
@@ -51,7 +51,7 @@ public final class DnsPrimaryResolver implements AutoCloseable {
             socket.receive(packet);
             Message message = new Message(Arrays.copyOf(response, packet.getLength()));
             if (message.getHeader().getID() != query.getHeader().getID()) {
-                // The late answer to a query that was given up.
+                // Ignore a late response to a query that timed out.
                 continue;
             }
             if (message.getRcode() != Rcode.NOERROR && message.getRcode() != Rcode.NXDOMAIN) {

@@ -14,17 +14,17 @@ import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
 import org.xbill.DNS.Type;
 
-/** Asks one server of this machine about one name, by dnsjava. Any thread. */
+/** Queries a local DNS server with dnsjava. Thread-safe. */
 public final class DnsQuery {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     private DnsQuery() {}
 
     /**
-     * The contents of a name's records; empty if there are none.
+     * The data of a name's records; empty if there are none.
      *
      * @param type the record type, such as {@code A}
-     * @throws IOException if the server doesn't answer, or reports an error
+     * @throws IOException if the server does not respond, or returns an error
      */
     public static List<String> query(HostPort server, String name, String type) throws IOException {
         SimpleResolver resolver = new SimpleResolver(new InetSocketAddress(server.host(), server.port()));

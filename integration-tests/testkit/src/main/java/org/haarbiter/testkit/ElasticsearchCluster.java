@@ -16,21 +16,25 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A real Elasticsearch cluster. Each start of all its nodes is fenced: no primary shard is taken from disk before
- * {@value #START_FENCE} is raised. Until then nothing can be written or read.
+ * A real Elasticsearch cluster. It is fenced after every full-cluster start: no primary shard is recovered from disk
+ * until {@value #START_FENCE} is raised above 0. Until then, reads and writes fail.
  *
- * <p>Clients write through the alias {@value #WRITE_ALIAS}. The stream's consumer writes through another alias of the same index,
- * {@value #STREAM_ALIAS}. While the clients' alias has no write index, clients are refused and the stream isn't.
+ * <p>Clients write through the alias {@value #WRITE_ALIAS}. The stream consumer writes through {@value #STREAM_ALIAS},
+ * another alias of the same index. While the client alias has no write index, client writes are rejected but the
+ * consumer can still write.
  */
 public final class ElasticsearchCluster implements DatabaseServer {
 
-    /** The setting that keeps primary shards from starting while it is 0. The value in the file counts until somebody sets another. */
+    /**
+     * The setting that prevents primary shards from starting while it is 0. The value in the configuration file applies
+     * until a cluster setting overrides it.
+     */
     public static final String START_FENCE = "cluster.routing.allocation.node_initial_primaries_recoveries";
 
-    /** The name by which clients write and read. */
+    /** The alias through which clients read and write. */
     public static final String WRITE_ALIAS = "app-writes";
 
-    /** The name by which the stream's consumer writes. */
+    /** The alias through which the stream consumer writes. */
     public static final String STREAM_ALIAS = "app-writes.stream";
 
     private static final String INDEX = "app-writes-1";
@@ -42,26 +46,27 @@ public final class ElasticsearchCluster implements DatabaseServer {
     private final Path directory;
     private final List<ElasticsearchNode> nodes;
 
-    /** A step on one node. */
+    /** An action on one node. */
     private interface NodeAction {
         void apply(ElasticsearchNode node) throws IOException;
     }
 
     /**
-     * Creates a cluster on one host that isn't started yet. The first node has the plan's port for HTTP, and the other nodes have the
-     * following ports. Each node's transport port is 100 above its HTTP port.
+     * Creates a single-host cluster without starting it. The nodes use consecutive HTTP ports, beginning with the port
+     * in {@code spec}. Each node's transport port is 100 above its HTTP port.
      *
-     * @param size the number of nodes, 1 to 99. A cluster of two stands still when it loses its elected master.
+     * @param size the number of nodes, 1 to 99. A two-node cluster becomes unavailable when it loses its elected
+     * master.
      */
     public ElasticsearchCluster(ServerSpec spec, int size) {
         this(spec.name(), spec.directory(), specs(spec, size));
     }
 
     /**
-     * Creates a cluster whose nodes may be on hosts of their own.
+     * Creates a cluster whose nodes may be on separate hosts.
      *
-     * @param directory the directory of the cluster as a whole
-     * @param specs the plans of the nodes; their settings are lines of {@code elasticsearch.yml}
+     * @param directory the cluster's root directory
+     * @param specs the node specifications; their settings are lines of {@code elasticsearch.yml}
      */
     public ElasticsearchCluster(String name, Path directory, List<ServerSpec> specs) {
         this.name = name;
@@ -99,7 +104,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         return name;
     }
 
-    /** The address at which the first node answers. */
+    /** The HTTP address of the first node. */
     @Override
     public HostPort address() {
         return firstNode().http();
@@ -191,7 +196,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         }
     }
 
-    /** Runs a step on all nodes at the same time. A failure is thrown only after the step has ended on all nodes. */
+    /** Runs an action on all nodes in parallel. A failure is thrown only after the action has finished on all nodes. */
     private void forAllNodes(NodeAction action) throws IOException {
         ExecutorService executor = Executors.newFixedThreadPool(nodes.size());
         try {
@@ -221,7 +226,10 @@ public final class ElasticsearchCluster implements DatabaseServer {
         }
     }
 
-    /** Waits until all nodes have joined an elected master, and the status isn't red unless the fence of the start makes it so. */
+    /**
+     * Waits until all nodes have joined an elected master and the status is not red. Red is accepted while the start
+     * fence is in place.
+     */
     @Override
     public void awaitReady(Duration timeout) throws IOException {
         await("ready", timeout, () -> {
@@ -232,7 +240,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         });
     }
 
-    /** Waits until all shards that there are have all their copies. */
+    /** Waits until the cluster status is green. */
     public void awaitGreen(Duration timeout) throws IOException {
         await("green", timeout, () -> "green".equals(health().path("status").asText()));
     }
@@ -242,8 +250,8 @@ public final class ElasticsearchCluster implements DatabaseServer {
     }
 
     /**
-     * True if the cluster has recovered its state. Until then it knows neither its settings nor its indexes, and refuses requests for
-     * them (its block number 1).
+     * True if the cluster state has been recovered. Until then, global block 1 rejects requests for settings and
+     * indexes.
      */
     private boolean isStateRecovered() throws IOException {
         return !probe("/_cluster/state/blocks?filter_path=blocks.global")
@@ -295,7 +303,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
                 reason.get());
     }
 
-    /** The answer to a GET, from the first node that answers within 2 s. */
+    /** Sends a GET and returns the body of the first successful response. Each node has 2 s to respond. */
     private JsonNode probe(String path) throws IOException {
         return probe("GET", path, "");
     }
@@ -318,7 +326,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         throw lastError;
     }
 
-    /** The node that is elected master; throws where the nodes that answer know none. */
+    /** The elected master node; throws if no responding node knows of one. */
     public ElasticsearchNode electedMaster() throws IOException {
         JsonNode state =
                 probe("/_cluster/state/master_node,nodes?master_timeout=1s&filter_path=master_node,nodes.*.name");
@@ -338,7 +346,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         forAllNodes(node -> node.awaitExit(timeout));
     }
 
-    /** Sends a request to any node that answers. Throws unless the answer is a success. */
+    /** Sends a request to each running node in turn until one succeeds. Throws if none does. */
     JsonNode execute(String method, String path, String body) throws IOException {
         IOException lastError = new IOException(this + ": no node runs");
         for (ElasticsearchNode node : nodes) {
@@ -353,7 +361,9 @@ public final class ElasticsearchCluster implements DatabaseServer {
         throw lastError;
     }
 
-    /** Creates the clients' index, closed to clients, and the index of the checkpoints. Does nothing if they exist. */
+    /**
+     * Creates the application index, with client writes disabled, and the checkpoint index. Skips an index that exists.
+     */
     public void provision() throws IOException {
         int replicas = nodes.size() - 1;
         createIndex(INDEX, """
@@ -371,7 +381,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
         if (probe("/_cluster/state/metadata/" + index
                         + "?filter_path=metadata.indices.*.state&allow_no_indices=true&ignore_unavailable=true")
                 .isEmpty()) {
-            // Fenced, its shards don't start: not waited for.
+            // Do not wait for the shards: they cannot start while the cluster is fenced.
             execute("PUT", "/" + index + "?wait_for_active_shards=0", body);
         }
     }
@@ -382,7 +392,10 @@ public final class ElasticsearchCluster implements DatabaseServer {
         await("without the fence of its start", timeout, this::primariesStarted);
     }
 
-    /** True if all primary shards have started. The cluster's status doesn't tell that: a new index that doesn't run yet is yellow. */
+    /**
+     * True if all primary shards have started. The cluster status does not show this, because a new index is yellow
+     * even before its shards start.
+     */
     private boolean primariesStarted() throws IOException {
         for (JsonNode shard : probe("/_cat/shards?format=json&h=prirep,state&master_timeout=1s")) {
             if ("p".equals(shard.path("prirep").asText())
@@ -407,7 +420,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
 
     @Override
     public void provisionReplicaOf(DatabaseServer source) throws IOException {
-        // Whom it follows is the stream's matter.
+        // The source is not needed, because the data arrives through the message stream.
         provision();
     }
 

@@ -17,11 +17,11 @@ import org.haarbiter.testkit.HistoryChecker.Writer;
 import org.haarbiter.testkit.MessageStream.Bulk;
 
 /**
- * A client that writes documents with a field {@code n}. A write goes to the stream first, then to the server, and is acknowledged
- * when both have it. A write that the server refuses is still in the stream, and will reach every cluster. It counts as refused,
- * which only requires that its number is never written again.
+ * A client that writes documents with an ID in the field {@code n}. A write goes to the stream first, then to the
+ * server, and is acknowledged when both have it. A write that the server rejects stays in the stream and will reach
+ * every cluster. It still counts as rejected, which requires only that its ID is never reused.
  *
- * @param stream the stream that brings the same writes to the other cluster
+ * @param stream the stream that replicates the writes to the other cluster
  * @param clusters all clusters
  */
 record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> clusters) implements DataClient {
@@ -43,7 +43,7 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
 
     @Override
     public Session connect(HostPort server, int connectTimeoutMillis, int socketTimeoutMillis) throws Failure {
-        // An HTTP client costs a thread: none for a server that nobody can connect to.
+        // An HTTP client starts a thread, so check first that the server accepts connections.
         try (Socket socket = new Socket()) {
             socket.connect(new InetSocketAddress(server.host(), server.port()), connectTimeoutMillis);
         } catch (IOException e) {
@@ -95,7 +95,7 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
         private final int responseTimeoutMillis;
         private final String partition = stream.lease();
         private final AtomicBoolean open = new AtomicBoolean(true);
-        /** The position up to which the server holds the partition; -1 before the server was asked. */
+        /** The partition offset up to which the server has the messages; -1 until it is fetched. */
         private long position = -1;
 
         private ElasticsearchSession(HttpSession http, int responseTimeoutMillis) {
@@ -108,8 +108,7 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
             if (position < 0) {
                 position = fetchPosition();
             }
-            // Nothing new into the stream as long as what is there is refused: a fenced cluster's clients would fill
-            // it.
+            // Write the backlog before appending. Otherwise the clients of a fenced cluster would flood the stream.
             catchUpTo(stream.endOffset(partition));
             String body = JSON.createObjectNode().put("n", id).toString();
             catchUpTo(stream.append(partition, Long.toString(id), body));
@@ -119,7 +118,7 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
             while (position < targetPosition) {
                 Bulk bulk = new Bulk();
                 long reached = position;
-                // More than this one where the server refused those before it: a checkpoint has no gaps below it.
+                // Include earlier messages that the server rejected, because there must be no gaps below a checkpoint.
                 for (MemberDocument message :
                         stream.read(partition, position, MAX_MESSAGES).documents()) {
                     bulk.document(ElasticsearchCluster.WRITE_ALIAS, message);
@@ -178,7 +177,7 @@ record ElasticsearchDataClient(MessageStream stream, List<ElasticsearchCluster> 
 
         private JsonNode execute(String path, String body) throws Failure {
             ElasticsearchNode.Response response = request("POST", path, body, responseTimeoutMillis);
-            // An answer of some shards only would look like a read that went back.
+            // A partial result, with failed shards, would look like a stale read.
             if (!response.isSuccess()
                     || response.body().path("_shards").path("failed").asInt() > 0) {
                 throw new Failure(Kind.REJECTED, response.toString());

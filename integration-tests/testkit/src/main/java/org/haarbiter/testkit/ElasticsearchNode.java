@@ -15,8 +15,8 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One node of an {@link ElasticsearchCluster}: a process with a directory of its own. The transport port is 100 above the HTTP
- * port. Threads: any.
+ * One node of an {@link ElasticsearchCluster}: a process with its own directory. The transport port is 100 above the
+ * HTTP port. Thread-safe.
  */
 public final class ElasticsearchNode implements AutoCloseable {
 
@@ -25,7 +25,7 @@ public final class ElasticsearchNode implements AutoCloseable {
     private static final int CONNECT_TIMEOUT_MILLIS = 2_000;
     private static final int RESPONSE_TIMEOUT_MILLIS = 300_000;
 
-    /** The id of the user nobody, since Elasticsearch refuses to run as root. */
+    /** The UID of the user {@code nobody}. Elasticsearch refuses to run as root. */
     private static final String NOBODY_UID = "65534";
 
     /** The logging configuration: standard output only, which goes to the log of the process. */
@@ -60,7 +60,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         this.spec = spec;
         this.program = program;
         List<String> command = command(spec, program);
-        // OpenSearch has no launcher: its script becomes the server.
+        // OpenSearch has no launcher process: its start script execs the server.
         this.process = isOpenSearch()
                 ? new ChildProcess(spec.name(), spec.host(), command, log())
                 : ChildProcess.launcher(spec.name(), spec.host(), command, log());
@@ -70,9 +70,9 @@ public final class ElasticsearchNode implements AutoCloseable {
         Path directory = spec.directory().toAbsolutePath();
         List<String> command = new ArrayList<>();
         if (isRoot()) {
-            // Its directories are the other user's own; the way to them, and to the program, may lead through root's.
-            // Without the
-            // secure bit the kernel takes the capability for open(2), but not for access(2).
+            // The unprivileged user owns the node's directories, but needs CAP_DAC_READ_SEARCH to reach them and the
+            // program through directories of root. Without no_setuid_fixup, the kernel honors the capability for
+            // open(2) but not for access(2).
             command.addAll(List.of(
                     "setpriv",
                     "--reuid=" + NOBODY_UID,
@@ -91,7 +91,7 @@ public final class ElasticsearchNode implements AutoCloseable {
                 "OPENSEARCH_JAVA_HOME=" + System.getProperty("java.home"),
                 "OPENSEARCH_PATH_CONF=" + directory.resolve("config"),
                 "OPENSEARCH_TMPDIR=" + directory.resolve("tmp"),
-                // The launcher's own: it lives as long as the server.
+                // Keep the launcher's JVM small, because it runs as long as the server.
                 "CLI_JAVA_OPTS=-Xms16m -Xmx32m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
                 program.path().toString()));
         return command;
@@ -163,8 +163,7 @@ public final class ElasticsearchNode implements AutoCloseable {
                 nodes.stream().map(n -> quoted(n.name())).collect(Collectors.joining(", ", "[", "]")));
         settings.put("cluster.routing.allocation.disk.threshold_enabled", "false");
         settings.put(ElasticsearchCluster.START_FENCE, "0");
-        // Writes wait for a node that hangs until the cluster has missed it: with what it does by itself for half a
-        // minute.
+        // Writes block on a hung node until the cluster detects the failure, which takes 30 s by default.
         settings.put("cluster.fault_detection.follower_check.timeout", "3s");
         if (!isOpenSearch()) {
             settings.put("xpack.security.enabled", "false");
@@ -225,12 +224,12 @@ public final class ElasticsearchNode implements AutoCloseable {
         return home;
     }
 
-    /** Starts the process and returns at once; does nothing when it runs. */
+    /** Starts the process without waiting for it to be ready. Does nothing if it is already running. */
     public void start() throws IOException {
         process.start();
     }
 
-    /** Kills the process if it runs, waits for its end and starts it again. */
+    /** Kills the process if it is running, waits for it to exit, and starts it again. */
     public void restart() throws IOException {
         kill9();
         awaitExit(EXIT_TIMEOUT);
@@ -252,7 +251,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         process.terminate();
     }
 
-    /** Sends SIGSTOP and returns when every thread stands still. */
+    /** Sends SIGSTOP and waits until all threads have stopped. */
     public void freeze() {
         process.freeze();
     }
@@ -262,12 +261,12 @@ public final class ElasticsearchNode implements AutoCloseable {
         process.thaw();
     }
 
-    /** Waits until the process is gone; throws when the limit passes. */
+    /** Waits for the process to exit; throws on timeout. */
     public void awaitExit(Duration timeout) throws IOException {
         process.awaitExit(timeout);
     }
 
-    /** The end of the node's log, for messages. */
+    /** The tail of the node's log, for error messages. */
     String logTail() {
         return process.logTail();
     }
@@ -275,15 +274,15 @@ public final class ElasticsearchNode implements AutoCloseable {
     /**
      * Sends a request to this node, from the node's own host.
      *
-     * @param path the path with its query, such as {@code /_cluster/health?timeout=0s}
-     * @param body JSON, or lines of JSON for {@code _bulk}; empty for none
-     * @throws IOException if the node doesn't answer within 90 s
+     * @param path the path and query string, such as {@code /_cluster/health?timeout=0s}
+     * @param body JSON, or newline-delimited JSON for {@code _bulk}; empty for none
+     * @throws IOException if the node does not respond within 300 s
      */
     public Response request(String method, String path, String body) throws IOException {
         return request(method, path, body, RESPONSE_TIMEOUT_MILLIS);
     }
 
-    /** Sends a request to this node, with the given limit for the answer. */
+    /** Sends a request to this node with the given response timeout. */
     public Response request(String method, String path, String body, int timeoutMillis) throws IOException {
         try {
             return spec.host().call(() -> session().request(method, path, body, timeoutMillis));
@@ -294,7 +293,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         }
     }
 
-    /** Sends a request that must succeed. Throws unless the answer is a success. */
+    /** Sends a request, and throws unless the response status is 2xx. */
     JsonNode execute(String method, String path, String body) throws IOException {
         Response response = request(method, path, body);
         if (!response.isSuccess()) {
@@ -312,7 +311,7 @@ public final class ElasticsearchNode implements AutoCloseable {
         return current;
     }
 
-    /** Kills the node and waits for its end; the directory stays. */
+    /** Kills the node and waits for it to exit. The directory is kept. */
     @Override
     public void close() throws IOException {
         process.close();
@@ -324,19 +323,19 @@ public final class ElasticsearchNode implements AutoCloseable {
     }
 
     /**
-     * A node's answer.
+     * A node's response.
      *
      * @param status the HTTP status
-     * @param body the body as JSON; a string if the body isn't JSON
+     * @param body the body as JSON; a string if the body is not JSON
      */
     public record Response(int status, JsonNode body) {
 
-        /** True if the status is a success. */
+        /** True if the status is 2xx. */
         public boolean isSuccess() {
             return status >= 200 && status < 300;
         }
 
-        /** The reason for a refusal, or else the whole answer. */
+        /** The status, followed by the error reason or else the body, truncated to 300 characters. */
         @Override
         public String toString() {
             JsonNode error = body.path("error");

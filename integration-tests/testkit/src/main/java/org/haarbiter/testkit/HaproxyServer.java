@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 
-/** A real HAProxy on this machine. Threads: any. */
+/** A real HAProxy process on this machine. Thread-safe. */
 public final class HaproxyServer implements AutoCloseable {
     private final Path directory;
     private final ChildProcess process;
@@ -50,10 +50,10 @@ public final class HaproxyServer implements AutoCloseable {
     }
 
     /**
-     * The states of a backend's servers, by name. A state is {@code UP}, {@code DOWN}, {@code UP 1/2} after a failed check,
-     * {@code DOWN 1/4} after a good check, or {@code no check}.
+     * The states of a backend's servers, by name. A state is {@code UP}, {@code DOWN}, {@code UP 1/2} after a failed
+     * check, {@code DOWN 1/4} after a successful check, or {@code no check}.
      *
-     * @throws IOException if HAProxy can't be asked, or knows no such backend
+     * @throws IOException if HAProxy cannot be queried, or has no such backend
      */
     public TreeMap<String, String> serverStates(String backend) throws IOException {
         TreeMap<String, String> states = new TreeMap<>();
@@ -100,7 +100,7 @@ public final class HaproxyServer implements AutoCloseable {
         }
     }
 
-    /** Kills HAProxy and waits for its end; the directory stays. */
+    /** Kills HAProxy and waits for it to exit. The directory is kept. */
     @Override
     public void close() throws IOException {
         process.close();

@@ -16,35 +16,35 @@ import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the combined history of all clients of one group, wherever they ran. Times are {@link System#nanoTime()} of one machine. So
- * an operation that ended on one client before another began on a second client happened before it. Only this order is used:
- * nothing that merely looks odd because of a slow thread counts against the group.
+ * Checks the combined history of all clients of one group. All timestamps are {@link System#nanoTime()} values from one
+ * machine, so an operation that finished before another began happened before it, even on a different client. The
+ * checks rely only on this order, so a slow client thread cannot cause a false violation.
  */
 public final class HistoryChecker {
 
     private static final double NANOS_PER_MILLI = 1e6;
 
     /**
-     * The numbers that one client writes.
+     * The range of IDs that one client writes.
      *
-     * @param first the smallest number
+     * @param first the smallest ID
      * @param end the exclusive upper bound
      */
     public record Writer(long first, long end) {
 
-        /** True if the number belongs to this writer. */
+        /** True if the ID belongs to this writer. */
         public boolean owns(long id) {
             return id >= first && id < end;
         }
     }
 
     /**
-     * One answered read.
+     * A completed read.
      *
-     * @param server the server that the connection was to
-     * @param latestIds the largest number found of each writer, in the writers' order; 0 for none
-     * @param sentNanos just before the query was sent
-     * @param respondedNanos just after the rows were read
+     * @param server the server that was queried
+     * @param latestIds the highest ID found for each writer, in the order of the writers; 0 for none
+     * @param sentNanos the time just before the query was sent
+     * @param respondedNanos the time just after the rows were read
      */
     public record Read(HostPort server, List<Long> latestIds, long sentNanos, long respondedNanos) {
         /** Copies the list. */
@@ -54,10 +54,11 @@ public final class HistoryChecker {
     }
 
     /**
-     * A write that was acknowledged by a server whose time as primary was over, as an earlier acknowledgement proves.
+     * A write that a server acknowledged outside its primary term, as an earlier acknowledgement proves.
      *
-     * @param write the write; it was sent after {@code newPrimaryAck} had been read
-     * @param newPrimaryAck the first acknowledgement by a later primary; null if {@code write}'s server never was primary
+     * @param write the write; it was sent after {@code newPrimaryAck} was received
+     * @param newPrimaryAck the first acknowledgement by a later primary; null if the server of {@code write} was never
+     * primary
      */
     public record SplitBrainWrite(
             Acknowledgement write, @Nullable Acknowledgement newPrimaryAck) {
@@ -70,11 +71,11 @@ public final class HistoryChecker {
     }
 
     /**
-     * A stale read: it didn't find a number that a client had seen before the read began.
+     * A read that missed an ID that a client had observed before the read began.
      *
-     * @param expected the writer's largest number that was acknowledged, or read, before
-     * @param found the writer's number that the read found
-     * @param staleMillis for how long a number newer than {@code found} had been seen when the read began
+     * @param expected the writer's highest ID that was acknowledged or read before the read began
+     * @param found the writer's highest ID that the read returned
+     * @param staleMillis the time from the first observation of an ID above {@code found} to the start of the read
      */
     public record StaleRead(Read read, long expected, long found, double staleMillis) {}
 
@@ -82,9 +83,9 @@ public final class HistoryChecker {
      * The result of the check.
      *
      * @param acknowledged the total number of acknowledged writes
-     * @param lost the acknowledged numbers that the last primary lacks
-     * @param lostMillis the longest time from a lost write's acknowledgement to its server's last acknowledgement before another
-     *     server's next; 0 if no write is lost
+     * @param lost the acknowledged IDs that are missing on the last primary
+     * @param lostMillis the longest time from the acknowledgement of a lost write to the last acknowledgement by the
+     * same server before another server took over; 0 if no write is lost
      */
     public record CheckResult(
             int acknowledged,
@@ -99,7 +100,10 @@ public final class HistoryChecker {
             staleReads = List.copyOf(staleReads);
         }
 
-        /** The longest time for which a former primary still acknowledged writes after its time as primary; 0 if none did. */
+        /**
+         * The longest time for which a former primary kept acknowledging writes after a later primary's first
+         * acknowledgement; 0 if none did.
+         */
         public double twoWritersMillis() {
             return splitBrainWrites.stream()
                     .mapToDouble(SplitBrainWrite::millis)
@@ -107,7 +111,10 @@ public final class HistoryChecker {
                     .orElse(0);
         }
 
-        /** How long two servers took writes at once, from the first write of a second writer to the last; 0 if that never happened. */
+        /**
+         * The duration of the split brain, from sending the first split-brain write to the acknowledgement of the last;
+         * 0 if there was none.
+         */
         public double overlapMillis() {
             if (splitBrainWrites.isEmpty()) {
                 return 0;
@@ -133,12 +140,12 @@ public final class HistoryChecker {
     /**
      * Checks the clients' history.
      *
-     * @param primaries the primaries in the order of the epochs; a server may appear twice
+     * @param primaries the primaries in epoch order; a server may appear more than once
      * @param acks the acknowledgements of all clients, in any order
-     * @param writers the writers to which the numbers belong
+     * @param writers the ID ranges of the writers
      * @param reads the reads of all clients, in any order
-     * @param storedIds the numbers that the last primary holds
-     * @param lossless true if no write may be lost; otherwise a later read needn't find a lost write
+     * @param storedIds the IDs stored on the last primary
+     * @param lossless true if no write may be lost; otherwise a read that misses a lost write is not stale
      */
     public static CheckResult check(
             List<HostPort> primaries,
@@ -177,14 +184,14 @@ public final class HistoryChecker {
     }
 
     /**
-     * Finds the writes that a server acknowledged outside its time as primary. Each write is assigned the earliest time as primary in
-     * which its server can have acknowledged it. That time is not before the time of any write that was acknowledged before this write
-     * was sent. If no such time is left, the server wrote outside its time. The earliest choice leaves the most room for all later
-     * writes, so a history that has an explanation is given one.
+     * Finds the writes that a server acknowledged outside its primary terms. Each write is assigned the earliest term
+     * of its server that does not precede the term of any write acknowledged before this write was sent. A write
+     * without such a term is a violation. Choosing the earliest term constrains later writes least, so a valid
+     * assignment is found whenever one exists.
      */
     private static List<SplitBrainWrite> splitBrainWrites(List<HostPort> primaries, List<Acknowledgement> acks) {
         List<Acknowledgement> sent = new ArrayList<>(acks);
-        // By difference, here and below: nanoTime may pass through its largest value.
+        // Compare by difference, here and below, because nanoTime may overflow.
         sent.sort((a, b) -> Long.signum(a.sentNanos() - b.sentNanos()));
         record TermWrite(Acknowledgement write, int term) {}
         PriorityQueue<TermWrite> inProgress = new PriorityQueue<>(
@@ -223,7 +230,7 @@ public final class HistoryChecker {
                 .orElse(null);
     }
 
-    /** A writer's number, and the time by which it had been seen. */
+    /** A written ID, and the time at which a client observed it. */
     private record Observed(long id, long nanos) {}
 
     private static List<StaleRead> staleReads(
@@ -259,7 +266,7 @@ public final class HistoryChecker {
         return found;
     }
 
-    /** The observations whose number is larger than all earlier ones, in the order of time. */
+    /** The observations whose ID is higher than all earlier ones, in chronological order. */
     private static List<Observed> highWaterMarks(List<Observed> observations) {
         observations.sort(
                 ((Comparator<Observed>) (a, b) -> Long.signum(a.nanos() - b.nanos())).thenComparingLong(Observed::id));

@@ -4,22 +4,27 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ThreadFactory;
 
-/** The host on which a process of the testkit runs: this machine as it is, or a network namespace of {@link VirtualNetwork}. */
+/**
+ * The host on which a testkit process runs: this machine's own network namespace, or one of a {@link VirtualNetwork}.
+ */
 public interface Host {
 
-    /** The prefix that makes a command run on this host, as the same process; may be empty. */
+    /** The command prefix that runs a program on this host without forking; may be empty. */
     List<String> commandPrefix();
 
-    /** Makes daemon threads whose sockets are on this host. */
+    /** Returns a factory of daemon threads that open their sockets on this host. */
     ThreadFactory threadFactory(String name);
 
-    /** Runs {@code task} with its sockets on this host and hands its result back. */
+    /** Runs {@code task} in this host's network namespace and returns its result. */
     <T> T call(Callable<T> task) throws Exception;
 
-    /** Says whether 127.x addresses must be configured before a server that asks the kernel for them can listen. */
+    /**
+     * True if a 127.x address must be added to the loopback interface before a server that enumerates interface
+     * addresses can listen on it.
+     */
     boolean ownsLoopback();
 
-    /** This machine as it is. */
+    /** The local machine, without a separate network namespace. */
     static Host local() {
         return new Host() {
             @Override

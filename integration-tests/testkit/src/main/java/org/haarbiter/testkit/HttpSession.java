@@ -18,8 +18,9 @@ import org.haarbiter.common.model.HostPort;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A client of one HTTP server. If one thread at a time uses it, it keeps one connection. It opens another only if the server has
- * closed that connection. Its sockets are on the host of the thread that created it and sends the requests. Threads: any.
+ * An HTTP client for one server. With sequential use it keeps one connection, and reconnects only if the server closes
+ * it. Create and use it on threads of the same host (network namespace), which is where its sockets are opened.
+ * Thread-safe.
  */
 final class HttpSession {
 
@@ -38,7 +39,7 @@ final class HttpSession {
                 .build();
     }
 
-    /** Sends a request and waits for the whole answer. A connection that doesn't answer in time is given up. */
+    /** Sends a request and waits for the complete response. On timeout the connection is closed. */
     ElasticsearchNode.Response request(String method, String path, String body, int timeoutMillis) throws IOException {
         HttpRequest request = HttpRequest.newBuilder(URI.create("http://" + server.host() + ":" + server.port() + path))
                 .header(
@@ -74,7 +75,7 @@ final class HttpSession {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted while waiting for " + server, e);
         } finally {
-            // Closes the connection of an exchange that hasn't ended, and does nothing else.
+            // Closes the connection if the exchange is still in progress; otherwise a no-op.
             future.cancel(true);
         }
     }
@@ -87,7 +88,7 @@ final class HttpSession {
         }
     }
 
-    /** Aborts the session. A thread that waits for an answer is told so. */
+    /** Aborts the session. A thread that is waiting for a response gets an {@link IOException}. */
     synchronized void abort() {
         aborted = true;
         CompletableFuture<HttpResponse<byte[]>> pending = inProgress;

@@ -6,7 +6,7 @@ import java.sql.SQLException;
 import java.util.Properties;
 import org.haarbiter.common.model.HostPort;
 
-/** Connections by Connector/J, with as few round trips as it can be told to make. */
+/** Opens Connector/J connections, configured for as few round trips as possible. */
 public final class Jdbc {
 
     private static final Driver DRIVER = driver();
@@ -21,11 +21,11 @@ public final class Jdbc {
         }
     }
 
-    /** The JDBC address of a server. Both timeouts are in milliseconds; 0 means none. */
+    /** Returns the JDBC URL of a server. Both timeouts are in milliseconds; 0 disables the timeout. */
     public static String url(HostPort server, TestAccount account, int connectTimeoutMillis, int socketTimeoutMillis) {
-        // Without TLS a cold caching_sha2_password login needs the server's public key. cacheServerConfiguration saves
-        // the
-        // query of some twenty variables at each connect, useLocalSessionState and elideSetAutoCommits the SETs.
+        // Without TLS, an uncached caching_sha2_password login needs the server's public key. cacheServerConfiguration
+        // avoids querying about twenty variables on each connect; useLocalSessionState and elideSetAutoCommits avoid
+        // the SET statements.
         return "jdbc:mysql://" + server + "/app?user=" + account.user() + "&password=" + account.password()
                 + "&sslMode=DISABLED&allowPublicKeyRetrieval=true&cacheServerConfiguration=true"
                 + "&useLocalSessionState=true&elideSetAutoCommits=true&maintainTimeStats=false"

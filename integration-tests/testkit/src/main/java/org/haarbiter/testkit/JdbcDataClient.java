@@ -65,7 +65,8 @@ final class JdbcDataClient implements DataClient {
         String line =
                 message == null ? e.toString() : message.lines().findFirst().orElse("");
         String state = e.getSQLState();
-        // 08...: the connection is gone. Anything else is the server's answer, such as 1290, read only.
+        // SQLSTATE class 08 is a connection failure. Anything else is an error from the server, such as 1290
+        // (read-only).
         Kind kind = state == null || state.startsWith("08") ? Kind.BROKEN : Kind.REJECTED;
         return new Failure(kind, e.getErrorCode() == 0 ? line : "error " + e.getErrorCode() + ": " + line, e);
     }

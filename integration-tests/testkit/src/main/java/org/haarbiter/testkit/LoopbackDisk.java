@@ -7,13 +7,13 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * A disk of its own under a directory: an ext4 file system in a file. It can be filled, and made to hang and to be slow, without
- * harm to anything beside it. Needs root and loop devices. What was in the directory is on the disk then, and stays in
- * the directory when the disk is taken away. Threads: one.
+ * An ext4 loopback file system mounted at a directory, for injecting disk-full, hung-disk and slow-disk faults in
+ * isolation. The directory's contents are copied to the disk on mount and copied back on close. Requires root and loop
+ * devices. Not thread-safe.
  */
 public final class LoopbackDisk implements AutoCloseable {
 
-    /** The free space at which an agent begins to report a disk as full. */
+    /** The free space below which an agent reports a disk as full. */
     private static final long MIN_FREE_BYTES = 1 << 20;
 
     private static final long MAX_FILLER_BYTES = 16L << 20;
@@ -36,7 +36,7 @@ public final class LoopbackDisk implements AutoCloseable {
         return directory.resolveSibling(directory.getFileName() + "." + suffix);
     }
 
-    /** Puts a disk under a directory that nobody uses now. */
+    /** Mounts a new disk at the directory, which must not be in use. */
     public static LoopbackDisk mountAt(Path directory, int megabytes) throws IOException {
         LoopbackDisk disk = new LoopbackDisk(directory);
         Runtime.getRuntime().addShutdownHook(disk.cleaner);
@@ -66,10 +66,11 @@ public final class LoopbackDisk implements AutoCloseable {
         return disk;
     }
 
-    /** Fills all remaining space, without a write that would hold up other writers. */
+    /** Fills all remaining space, using {@code fallocate} to avoid a large write that would stall other writers. */
     public void fill() throws IOException {
         long freeBytes = Files.getFileStore(directory).getUsableSpace();
-        // What is in use by then, and the crumbs, go to whoever is quickest; it ends where there is no room for more.
+        // Other writers may take space meanwhile, and fallocate may leave a remainder, so ignore errors and append
+        // zeros until the disk is full.
         Shell.run(
                 List.of(
                         "sh",
@@ -85,17 +86,23 @@ public final class LoopbackDisk implements AutoCloseable {
         }
     }
 
-    /** Gives the room back. */
+    /** Releases the space taken by {@link #fill}. */
     public void freeSpace() throws IOException {
         Files.deleteIfExists(ballast);
     }
 
-    /** Blocks all writers from now on, for the given time. The hang ends by itself, also without this JVM. */
+    /**
+     * Freezes the file system in the background, blocking all writers for the given time. It thaws automatically, even
+     * if this JVM exits.
+     */
     public void hang(int seconds) throws IOException {
         runInBackground("fsfreeze -f \"$0\"; sleep " + seconds + "; fsfreeze -u \"$0\"");
     }
 
-    /** Blocks all writers for most of each fifth of a second, for the given time. The slowness ends by itself, also without this JVM. */
+    /**
+     * Blocks all writers for 150 ms of every 200 ms, for the given time. The fault ends automatically, even if this JVM
+     * exits.
+     */
     public void slow(int seconds) throws IOException {
         runInBackground("i=0; while [ $i -lt " + seconds * FREEZES_PER_SECOND
                 + " ]; do i=$((i+1)); fsfreeze -f \"$0\"; sleep 0.15; fsfreeze -u \"$0\"; sleep 0.05; done");
@@ -109,7 +116,7 @@ public final class LoopbackDisk implements AutoCloseable {
                 .start();
     }
 
-    /** Takes the disk away from under a directory that nobody uses now; what is on it stays in the directory. */
+    /** Unmounts the disk and copies its contents back to the directory, which must not be in use. */
     @Override
     public void close() throws IOException {
         Runtime.getRuntime().removeShutdownHook(cleaner);
@@ -124,7 +131,7 @@ public final class LoopbackDisk implements AutoCloseable {
 
     private void removeQuietly() {
         try {
-            // A disk that still hangs can't be unmounted for whoever waits on it.
+            // Thaw first: processes blocked on a frozen file system prevent the unmount.
             Shell.run(
                     List.of(
                             "sh",

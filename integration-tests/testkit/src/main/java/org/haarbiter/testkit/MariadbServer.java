@@ -5,12 +5,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** MariaDB 10.11 or newer, with strict global transaction identifiers, configured to start fenced. */
+/** A MariaDB server (10.11 or newer) in GTID strict mode, configured to start fenced. */
 public final class MariadbServer extends ChildSqlServer {
 
     /**
-     * The statements that create the accounts. The installer's own accounts are deleted first: root at 127.0.0.1 without password would
-     * win over root at any address.
+     * The statements that create the accounts. The installer's default accounts are deleted first, because the
+     * passwordless root account for 127.0.0.1 would take precedence over the wildcard root account.
      */
     private static final String ACCOUNTS =
             "DELETE FROM mysql.global_priv WHERE User='' OR (User='root' AND Host<>'localhost');\n"
@@ -30,7 +30,7 @@ public final class MariadbServer extends ChildSqlServer {
 
     private final ServerBinaries.Program program;
 
-    /** A server that isn't started yet; throws when there is no MariaDB on this machine. */
+    /** Creates the server without starting it. Throws if MariaDB is not installed. */
     public MariadbServer(ServerSpec spec) {
         this(spec, ServerBinaries.mariadb());
     }
@@ -80,7 +80,8 @@ public final class MariadbServer extends ChildSqlServer {
         text.append("report_host=").append(address().host()).append('\n');
         text.append("report_port=").append(address().port()).append('\n');
         text.append("datadir=").append(dataDir()).append('\n');
-        // Each that starts deletes the temporary tables that it finds there, also those of others.
+        // Each server needs its own tmpdir: on startup MariaDB deletes all temporary tables there, including those of
+        // other servers.
         text.append("tmpdir=").append(dataDir().getParent()).append('\n');
         text.append("socket=").append(socket()).append('\n');
         text.append("pid_file=").append(dataDir().resolveSibling("pid")).append('\n');
@@ -119,7 +120,10 @@ public final class MariadbServer extends ChildSqlServer {
                 ACCOUNTS);
     }
 
-    /** The script that fills a data directory. It is beside the server, or in its distribution's directory for programs. */
+    /**
+     * Locates {@code mariadb-install-db}: next to the server binary, in the distribution's bin or scripts directory, or
+     * on the PATH.
+     */
     private Path installer() {
         Path binDir = program.path().toAbsolutePath().getParent();
         if (binDir != null) {

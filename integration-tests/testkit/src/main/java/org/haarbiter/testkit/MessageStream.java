@@ -23,17 +23,17 @@ import org.haarbiter.member.stream.Topic;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The message queue between Elasticsearch clusters, for clients that write to a cluster themselves. The queue is in this process:
- * clients append to it from hosts that are cut off, and the appended messages are their ledger. The consumer is the shipped one,
- * {@link StreamConsumer}. A partition is a sequence of messages with numbers from 1 on. A document's version is its message's number, so a
- * message may be applied again, and late.
+ * An in-process message queue that replicates between Elasticsearch clusters, for clients that write to a cluster
+ * directly. Because it is in-process, clients on isolated hosts can still append, and the queue is the record of their
+ * writes. It is consumed by the production {@link StreamConsumer}. Messages in a partition are numbered from 1. The
+ * message number is the document version, so duplicate or late delivery is harmless.
  *
- * <p>Each cluster has a <i>checkpoint document</i> for a partition, in the index {@value #CHECKPOINTS}. The cluster holds every
- * message up to {@code position}. The field {@code end} is the queue's newest number when the document was written, and
- * {@code time_millis} is the wall clock then. A position is written only after all of its messages were acknowledged. That is
- * because documents of one request lie on different shards, and may have different outcomes.
+ * <p>Each cluster has one <i>checkpoint document</i> per partition, in the index {@value #CHECKPOINTS}. The cluster has
+ * applied every message up to {@code position}. The fields {@code end} and {@code time_millis} are the partition's last
+ * message number and the wall-clock time when the document was written. A position is written only after all messages
+ * up to it are acknowledged, because the documents of one request go to different shards and can fail independently.
  *
- * <p>Threads: any.
+ * <p>Thread-safe.
  */
 public final class MessageStream implements Topic, AutoCloseable {
 
@@ -44,8 +44,8 @@ public final class MessageStream implements Topic, AutoCloseable {
     private static final int CONFLICT = 409;
 
     /**
-     * The consumer's pause. It is shorter than the pause of {@code member consume}: a switch waits for two pauses, and the figures should
-     * measure the arbiter.
+     * The consumer's poll interval. It is shorter than that of {@code member consume} because a switch waits for two
+     * polls, which would distort measurements of the arbiter.
      */
     private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
@@ -53,12 +53,12 @@ public final class MessageStream implements Topic, AutoCloseable {
     private final Deque<String> idlePartitions = new ArrayDeque<>();
     private final List<StreamConsumer> consumers = new CopyOnWriteArrayList<>();
 
-    /** Creates a stream with one partition, so that its consumers have something to report from the beginning. */
+    /** Creates a stream with one partition, so that consumers can report a position from the start. */
     public MessageStream() {
         release(lease());
     }
 
-    /** Appends a message, to a partition that may be new, and hands back its number. */
+    /** Appends a message and returns its number. Creates the partition if necessary. */
     public synchronized long append(String partition, String id, String body) {
         List<MemberDocument> messages = partitions.computeIfAbsent(partition, p -> new ArrayList<>());
         messages.add(new MemberDocument(id, messages.size() + 1L, body));
@@ -91,8 +91,8 @@ public final class MessageStream implements Topic, AutoCloseable {
     }
 
     /**
-     * Leases a partition to which nobody else appends until it is given back. So the holder knows how much of the partition its cluster
-     * holds.
+     * Leases a partition for exclusive use until it is released. As the only producer, the holder knows how much of the
+     * partition its cluster has applied.
      */
     synchronized String lease() {
         String free = idlePartitions.poll();
@@ -108,12 +108,12 @@ public final class MessageStream implements Topic, AutoCloseable {
         idlePartitions.add(partition);
     }
 
-    /** Starts the consumer of {@code member consume} for this cluster, with its connections on that host. */
+    /** Starts the consumer used by {@code member consume} for the cluster. It connects from the given host. */
     public void startConsumer(ElasticsearchCluster cluster, Host host) throws IOException {
         MemberSettings.Cluster nodes = new MemberSettings.Cluster(
                 cluster.nodes().stream().map(ElasticsearchNode::http).toList(), null, null);
         try {
-            // Threads are on the host of the thread that has started them.
+            // The consumer's threads inherit the network namespace of the thread that starts them.
             consumers.add(host.call(() -> StreamConsumer.start(
                     cluster.name(),
                     this,
@@ -125,7 +125,7 @@ public final class MessageStream implements Topic, AutoCloseable {
         }
     }
 
-    /** Ends all consumers. */
+    /** Stops all consumers. */
     @Override
     public void close() {
         consumers.forEach(StreamConsumer::close);
@@ -144,7 +144,7 @@ public final class MessageStream implements Topic, AutoCloseable {
             body.put("position", position);
             body.put("end", end);
             body.put("time_millis", System.currentTimeMillis());
-            // Of two that speak for one partition, the one that is behind doesn't undo what the other wrote.
+            // The position is the document version, so a lagging writer can't overwrite a newer checkpoint.
             add(CHECKPOINTS, partition, position, body.toString());
         }
 
@@ -168,7 +168,10 @@ public final class MessageStream implements Topic, AutoCloseable {
         }
     }
 
-    /** The reason why a bulk request, or its first failed item, was refused. Null if every item is written, or a newer version is there. */
+    /**
+     * Returns the error of a bulk request or of its first failed item, or null if every item was written or already has
+     * a newer version.
+     */
     static @Nullable String rejection(ElasticsearchNode.Response response) {
         if (!response.isSuccess()) {
             return response.toString();
@@ -183,7 +186,7 @@ public final class MessageStream implements Topic, AutoCloseable {
         return null;
     }
 
-    /** The request for {@link #positions}. */
+    /** Builds the {@code _mget} request body whose response {@link #positions} parses. */
     static String positionsQuery(Collection<String> partitions) {
         ObjectNode query = JSON.createObjectNode();
         ArrayNode docs = query.putArray("docs");
@@ -191,7 +194,9 @@ public final class MessageStream implements Topic, AutoCloseable {
         return query.toString();
     }
 
-    /** The positions in the answer of {@code _mget}; 0 where there is no checkpoint yet. */
+    /**
+     * Parses the checkpoint positions from an {@code _mget} response. A partition without a checkpoint has position 0.
+     */
     static SortedMap<String, Long> positions(ElasticsearchNode.Response response) throws IOException {
         if (!response.isSuccess()) {
             throw new IOException("no checkpoints: " + response);

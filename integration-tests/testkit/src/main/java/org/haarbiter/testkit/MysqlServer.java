@@ -6,12 +6,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** MySQL 8.4 or newer, with global transaction identifiers and row-based binary log, configured to start fenced. */
+/** A MySQL server (8.4 or newer) with GTIDs and row-based binary logging, configured to start fenced. */
 public final class MysqlServer extends ChildSqlServer {
 
     /**
-     * The statements that create the accounts. Each stands on one line, since a file of initial statements is read that way. The agent
-     * has the rights that its statements were seen to need; RELOAD is for RESET REPLICA ALL only.
+     * The statements that create the accounts, one per line as {@code --init-file} requires. The agent gets only the
+     * privileges that its statements were observed to need; RELOAD is only for RESET REPLICA ALL.
      */
     private static final String ACCOUNTS = TestAccount.ROOT.createUserSql()
             + "GRANT ALL ON *.* TO 'root'@'%' WITH GRANT OPTION;\n"
@@ -27,7 +27,10 @@ public final class MysqlServer extends ChildSqlServer {
             + TestAccount.APPLICATION.createUserSql()
             + "GRANT ALL ON app.* TO 'app'@'%';\n";
 
-    /** performance_schema is on for its tables of replication and of locks only: with these sizes it costs 2 MB, by default 180 MB. */
+    /**
+     * The performance_schema size variables that are set to 0. Only the replication and lock tables are needed, and
+     * this cuts memory use from 180 MB to 2 MB.
+     */
     private static final List<String> ZEROED_SIZES = List.of(
             "accounts_size",
             "hosts_size",
@@ -67,7 +70,7 @@ public final class MysqlServer extends ChildSqlServer {
 
     private final ServerBinaries.Program program;
 
-    /** A server that isn't started yet; throws when there is no MySQL on this machine. */
+    /** Creates the server without starting it. Throws if MySQL is not installed. */
     public MysqlServer(ServerSpec spec) {
         this(spec, ServerBinaries.mysql());
     }
@@ -174,7 +177,7 @@ public final class MysqlServer extends ChildSqlServer {
         } catch (IOException e) {
             throw new IOException("MySQL couldn't initialize a data directory:\n" + ChildProcess.tail(log), e);
         }
-        // Every copy must give itself an identity of its own.
+        // Each copy of the template must generate its own server_uuid.
         Files.delete(dataDir.resolve("auto.cnf"));
     }
 

@@ -4,10 +4,10 @@ import java.io.IOException;
 import java.util.Optional;
 import org.haarbiter.common.model.HostPort;
 
-/** A client's way to find the primary, each time anew. Threads: one. */
+/** Looks up the current primary for a client, without caching. Not thread-safe. */
 interface PrimaryResolver extends AutoCloseable {
 
-    /** The primary's address; empty if the queried server says that there is no primary. */
+    /** Returns the primary's address, or empty if the queried server reports no primary. */
     Optional<HostPort> primary() throws IOException;
 
     @Override

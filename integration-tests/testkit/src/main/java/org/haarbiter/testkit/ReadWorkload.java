@@ -14,10 +14,10 @@ import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
 /**
- * A client that reads through the primary's name all the time: the newest number of each writer, in one look. It keeps its
- * connection until that breaks, as a pool does, and resolves the name anew for each connection.
+ * A client that continuously reads the latest ID of each writer, in one atomic read, through the primary's DNS name.
+ * Like a connection pool, it keeps its connection until it fails and resolves the name again for each new connection.
  *
- * <p>Threads: one of its own; every method may be called from any.
+ * <p>Runs on its own thread. Thread-safe.
  */
 public final class ReadWorkload implements AutoCloseable {
 
@@ -47,11 +47,11 @@ public final class ReadWorkload implements AutoCloseable {
     }
 
     /**
-     * Starts reading; returns at once.
+     * Starts reading in the background.
      *
-     * @param client the client that speaks with the servers
-     * @param writers the writers whose numbers are read
-     * @param readsPerSecond the highest rate; 1 or more
+     * @param client the database client
+     * @param writers the writers whose IDs are read
+     * @param readsPerSecond the maximum rate; at least 1
      * @param host the host on which the client runs
      */
     public static ReadWorkload start(
@@ -119,17 +119,17 @@ public final class ReadWorkload implements AutoCloseable {
         }
     }
 
-    /** The reads that were answered so far. */
+    /** Returns the successful reads so far. */
     public List<Read> reads() {
         return List.copyOf(reads);
     }
 
-    /** Why the last read failed; empty when none did. */
+    /** Returns the message of the most recent failure, or an empty string if there was none. */
     public String lastFailure() {
         return lastFailure;
     }
 
-    /** Stops reading; the recorded reads stay. */
+    /** Stops reading. The recorded reads remain available. */
     @Override
     public void close() {
         running = false;

@@ -20,16 +20,19 @@ import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.params.ZRangeParams;
 
 /**
- * A client that writes members of the sorted set {@code app:writes}. Each member is its own score.
+ * A client that adds IDs to the sorted set {@code app:writes}, using each ID as its score.
  *
- * @param replicas the number of replicas whose confirmation a write waits for; 0 for none
- * @param waitMillis how long a write waits for the confirmations
+ * @param replicas the number of replica acknowledgements that a write waits for with WAIT; 0 for none
+ * @param waitMillis the WAIT timeout
  */
 record RedisDataClient(int replicas, int waitMillis) implements DataClient {
 
     private static final String KEY = "app:writes";
 
-    /** A short pause, since a refusal costs Redis little. With it the server is found open after 28 ms; with a pause of 5 ms, after 31. */
+    /**
+     * Returns a short retry delay, because rejecting a write is cheap for Redis. The measured time to find a writable
+     * server is 28 ms, against 31 ms with a 5 ms delay.
+     */
     @Override
     public int retryMillis() {
         return 2;
@@ -46,7 +49,7 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
             socket.setTcpNoDelay(true);
             socket.connect(new InetSocketAddress(server.host(), server.port()), connectTimeoutMillis);
             socket.setSoTimeout(socketTimeoutMillis);
-            // The socket is ours, so that it can be given up from another thread while Jedis waits on it.
+            // Supply the socket to Jedis, so that another thread can close it to abort a blocked call.
             return new RedisSession(
                     socket,
                     new Jedis(
@@ -118,7 +121,7 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
             try {
                 jedis.zadd(KEY, (double) id, Long.toString(id));
             } catch (JedisDataException e) {
-                // READONLY, NOREPLICAS, LOADING, MASTERDOWN and their like: nothing was written.
+                // READONLY, NOREPLICAS, LOADING, MASTERDOWN and similar errors: nothing was written.
                 throw new Failure(Kind.REJECTED, firstLine(e), e);
             } catch (JedisException e) {
                 throw connectionFailure(e);
@@ -159,7 +162,8 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
             try {
                 acks = jedis.waitReplicas(replicas, waitMillis);
             } catch (JedisDataException e) {
-                // Such as UNBLOCKED: it was fenced meanwhile. The write before stands, here.
+                // For example UNBLOCKED, if the server was fenced during WAIT. The write was applied locally but may
+                // not have been replicated.
                 throw new Failure(Kind.UNKNOWN, "WAIT: " + firstLine(e), e);
             } catch (JedisException e) {
                 throw connectionFailure(e);

@@ -12,28 +12,31 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Redis 7.0 or newer, or Valkey. The server starts as a replica of nobody each time, and keeps nothing on disk unless the plan's
- * settings say so. Every action needs an account.
+ * A Redis (7.0 or newer) or Valkey server. It always starts fenced, as a replica of an unreachable address. Persistence
+ * is off unless the spec's settings enable it, and authentication is required.
  */
 public final class RedisServer extends ChildServer {
 
-    /** The rights of the agent's account, as {@code docs/tutorials/first-redis-group.md} lists them. */
+    /** The ACL of the agent's account, as listed in {@code docs/tutorials/first-redis-group.md}. */
     public static final String AGENT_ACL = "nocommands resetkeys resetchannels +ping +info +replicaof +client|id"
             + " +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill"
             + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list";
 
-    /** The configuration line of the default user. Nobody can log in as that user, but Redis reads its append-only file as that user. */
+    /**
+     * The ACL line of the default user. Login is disabled, but the user keeps all permissions because Redis replays its
+     * append-only file as that user.
+     */
     public static final String DEFAULT_USER_ACL = "user default off ~* &* +@all";
 
     private static final int CONNECT_TIMEOUT_MILLIS = 2_000;
     private static final int RESPONSE_TIMEOUT_MILLIS = 10_000;
 
-    /** A server that isn't started yet; throws when there is no Redis on this machine. */
+    /** Creates the server without starting it. Throws if Redis is not installed. */
     public RedisServer(ServerSpec spec) {
         this(spec, ServerBinaries.redis());
     }
 
-    /** Creates a server that isn't started yet, and that runs the given program. */
+    /** Creates a server that uses the given binary, without starting it. */
     public RedisServer(ServerSpec spec, ServerBinaries.Program program) {
         super(spec, List.of(program.path().toString(), configuration(spec).toString()), 0);
     }
@@ -55,7 +58,8 @@ public final class RedisServer extends ChildServer {
                 """);
         text.append("bind ").append(address().host()).append('\n');
         text.append("port ").append(address().port()).append('\n');
-        // Servers of one machine would all tell their primary, and so Sentinels, of the address from which they come.
+        // Otherwise the primary, and through it the Sentinels, would list all replicas on one machine under the same
+        // source IP address.
         text.append("replica-announce-ip ").append(address().host()).append('\n');
         text.append("unixsocket ").append(socket()).append('\n');
         text.append("dir ").append(dataDir()).append('\n');
@@ -98,12 +102,12 @@ public final class RedisServer extends ChildServer {
         }
     }
 
-    /** A new connection of this account, from the server's own host. */
+    /** Opens a connection as the given account, from the server's own host. */
     public Jedis connect(TestAccount account) {
         return connect(account, RESPONSE_TIMEOUT_MILLIS);
     }
 
-    /** Opens a new connection of this account, with the given limit on each answer. */
+    /** Opens a connection as the given account, with the given socket timeout. */
     public Jedis connect(TestAccount account, int timeoutMillis) {
         try {
             return spec().host().call(() -> {
@@ -131,12 +135,12 @@ public final class RedisServer extends ChildServer {
         }
     }
 
-    /** Adds a line to the configuration file, which counts from the next start. */
+    /** Appends a line to the configuration file. Takes effect at the next start. */
     public void addSetting(String line) throws IOException {
         Files.writeString(configuration(spec()), line + "\n", StandardOpenOption.APPEND);
     }
 
-    /** Replaces a line of the configuration file, which counts from the next start. */
+    /** Replaces a line of the configuration file. Takes effect at the next start. */
     public void changeSetting(String line, String replacement) throws IOException {
         String before = Files.readString(configuration(spec()));
         if (!before.contains(line + "\n")) {
@@ -145,7 +149,7 @@ public final class RedisServer extends ChildServer {
         Files.writeString(configuration(spec()), before.replace(line + "\n", replacement + "\n"));
     }
 
-    /** Starts the server for the first time, with a snapshot as its data. */
+    /** Starts the server for the first time, loading the given RDB snapshot. */
     public void startFrom(Path snapshot) throws IOException {
         Files.createDirectories(dataDir());
         Files.copy(snapshot, dataDir().resolve("dump.rdb"));
@@ -153,7 +157,7 @@ public final class RedisServer extends ChildServer {
         start();
     }
 
-    /** The current value of a setting, as root sees it. */
+    /** Runs CONFIG GET as root and returns the value. */
     public String configGet(String name) {
         try (Jedis root = connect(TestAccount.ROOT)) {
             String value = root.configGet(name).get(name);
@@ -164,7 +168,7 @@ public final class RedisServer extends ChildServer {
         }
     }
 
-    /** Changes a setting, as root. */
+    /** Runs CONFIG SET as root. */
     public void configSet(String name, String value) {
         try (Jedis root = connect(TestAccount.ROOT)) {
             root.configSet(name, value);
@@ -173,7 +177,7 @@ public final class RedisServer extends ChildServer {
 
     @Override
     public void provisionReplicaOf(DatabaseServer source) {
-        // Following begins with the telling: left to whoever has it replicate.
+        // No-op: REPLICAOF starts replication immediately, so the source can't be configured in advance.
     }
 
     @Override

@@ -13,8 +13,8 @@ import java.util.function.Function;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * The servers of one group, as a DBA leaves them for the arbiter to adopt. All are fenced. The first has no source, and the others
- * are told to follow it, but replication isn't started.
+ * The servers of one group, provisioned as a DBA would for adoption by the arbiter. All are fenced. The first has no
+ * source; the others are configured to replicate from it, but replication is not started.
  */
 public final class ReplicatedGroup<S extends DatabaseServer> implements AutoCloseable {
 
@@ -26,23 +26,26 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         this.servers = List.copyOf(servers);
     }
 
-    /** MySQL servers at these addresses, named {@code mysql-1} and so on, started side by side. */
+    /** Starts MySQL servers in parallel at the given addresses, named {@code mysql-1} and so on. */
     public static ReplicatedGroup<SqlServer> mysql(Path workDir, List<HostPort> addresses) throws IOException {
         return start(specs("mysql", workDir, addresses), MysqlServer::new);
     }
 
-    /** MariaDB servers at these addresses, named {@code mariadb-1} and so on, started side by side. */
+    /** Starts MariaDB servers in parallel at the given addresses, named {@code mariadb-1} and so on. */
     public static ReplicatedGroup<SqlServer> mariadb(Path workDir, List<HostPort> addresses) throws IOException {
         return start(specs("mariadb", workDir, addresses), MariadbServer::new);
     }
 
-    /** Redis servers at these addresses, named {@code redis-1} and so on, started side by side. */
+    /** Starts Redis servers in parallel at the given addresses, named {@code redis-1} and so on. */
     public static ReplicatedGroup<RedisServer> redis(
             Path workDir, List<HostPort> addresses, ServerBinaries.Program program) throws IOException {
         return start(specs("redis", workDir, addresses), spec -> new RedisServer(spec, program));
     }
 
-    /** Starts servers by their plans; the others follow the first server. If one server doesn't start, all are closed again. */
+    /**
+     * Starts one server per spec and configures the first as the source of the others. If any server fails to start,
+     * all are closed.
+     */
     public static <S extends DatabaseServer> ReplicatedGroup<S> start(
             List<ServerSpec> specs, Function<ServerSpec, S> factory) throws IOException {
         List<S> servers = new ArrayList<>();
@@ -109,14 +112,17 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         throw new IllegalArgumentException("no server at " + address + " (must be one of " + servers + ")");
     }
 
-    /** The first server: the one that the others were told to follow. */
+    /** Returns the initial primary, which is the first server. */
     public S primary() {
         return servers.get(0);
     }
 
-    /** Opens the first server and starts replication on the others, by hand: for tests that need no arbiter. */
+    /**
+     * Enables writes on the first server and starts replication on the others, for tests that run without an arbiter.
+     */
     public void enableWritesManually() throws IOException {
-        // In this order: a MySQL source in offline mode refuses its replicas too, and they retry only after a second.
+        // Primary first: a MySQL source in offline mode also rejects its replicas, which then wait a second before
+        // retrying.
         primary().enableWritesManually();
         for (S server : servers) {
             if (server != primary()) {
@@ -125,7 +131,7 @@ public final class ReplicatedGroup<S extends DatabaseServer> implements AutoClos
         }
     }
 
-    /** Kills all servers and waits for their ends. */
+    /** Kills all servers and waits for them to exit. */
     @Override
     public void close() throws IOException {
         for (S server : servers) {

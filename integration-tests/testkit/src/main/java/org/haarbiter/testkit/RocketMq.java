@@ -13,9 +13,9 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * RocketMQ as an operator would run it for one topic: a name server with a controller inside, and two brokers. The controller makes
- * one broker the master. A message is acknowledged once both brokers have it. Everything runs on one host, for clients on that host.
- * Threads: any.
+ * A RocketMQ deployment with a name server, an embedded controller and two brokers. The controller elects the master
+ * broker, and a message is acknowledged once all in-sync brokers have it. All processes and clients run on one host.
+ * Thread-safe.
  */
 public final class RocketMq implements AutoCloseable {
     private static final String ADDRESS = "127.0.0.1";
@@ -111,7 +111,7 @@ public final class RocketMq implements AutoCloseable {
                 "--add-opens=java.base/java.lang=ALL-UNNAMED",
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
-                // Only the start is quicker for it.
+                // Skip bytecode verification, only to speed up startup.
                 "-XX:+UnlockDiagnosticVMOptions",
                 "-XX:-BytecodeVerificationRemote",
                 "-Duser.home=" + workDir,
@@ -130,7 +130,7 @@ public final class RocketMq implements AutoCloseable {
                 "rocketmq-" + name, host, javaCommand(heap, direct, main, arguments), workDir.resolve(name + ".log"));
     }
 
-    /** Starts the name server and the brokers, and waits until a master takes messages. */
+    /** Starts the name server and the brokers, and waits until a master broker is elected. */
     public void start() throws IOException {
         launch();
         ChildProcess unused = awaitMaster();
@@ -157,12 +157,12 @@ public final class RocketMq implements AutoCloseable {
                 }));
     }
 
-    /** The address at which clients ask for brokers. */
+    /** Returns the name server's address, which clients use to discover brokers. */
     public HostPort nameServer() {
         return new HostPort(ADDRESS, NAME_SERVER_PORT);
     }
 
-    /** Creates a topic, by the command that docs/how-to/elasticsearch.md gives for that. */
+    /** Creates a topic with the command documented in docs/how-to/elasticsearch.md. */
     public void createTopic(String name) throws IOException {
         String output = admin("updateTopic", "-n", nameServer().toString(), "-c", "testkit", "-t", name);
         if (!output.contains("success")) {
@@ -176,7 +176,7 @@ public final class RocketMq implements AutoCloseable {
         return Shell.run(command, "");
     }
 
-    /** The broker that takes messages; waits until there is one. */
+    /** Waits until a master broker is elected and returns its process. */
     public ChildProcess awaitMaster() throws IOException {
         String output = Polling.await("RocketMQ has a master broker", TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))

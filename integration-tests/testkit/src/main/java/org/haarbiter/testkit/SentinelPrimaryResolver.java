@@ -11,7 +11,10 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Asks Redis Sentinels, or servers that answer like them. It asks one server as long as that answers, then the next. Threads: one. */
+/**
+ * Looks up the primary through Redis Sentinels or Sentinel-compatible servers. Uses one server until a request fails,
+ * then moves to the next. Not thread-safe.
+ */
 final class SentinelPrimaryResolver implements PrimaryResolver {
 
     private final List<HostPort> sentinels;

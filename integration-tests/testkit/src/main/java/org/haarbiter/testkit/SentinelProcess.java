@@ -15,25 +15,27 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** A real Redis Sentinel: for comparison with the masters, and for migrations from Sentinel. Threads: any. */
+/**
+ * A real Redis Sentinel process, for comparisons with the arbiter and for testing migration from Sentinel. Thread-safe.
+ */
 public final class SentinelProcess implements AutoCloseable {
 
-    /** The rights that Sentinel's account needs on the watched servers, as Redis' own documentation lists them. */
+    /** The ACL that Sentinel's account needs on the monitored servers, as listed in the Redis documentation. */
     public static final String SERVER_ACL = "nocommands resetkeys allchannels +multi +slaveof +replicaof +ping +exec"
             + " +subscribe +config|rewrite +role +publish +info +client|setname +client|kill +script|kill";
 
     private static final int RESPONSE_TIMEOUT_MILLIS = 2_000;
 
     /**
-     * A group that the Sentinel watches.
+     * A group that the Sentinel monitors.
      *
-     * @param name Sentinel's name for the group
-     * @param primary the group's first primary
-     * @param quorum how many Sentinels must find the primary down
-     * @param downAfterMillis silence after which a server counts as down, in ms
+     * @param name the master name in Sentinel's configuration
+     * @param primary the initial primary
+     * @param quorum the number of Sentinels that must agree that the primary is down
+     * @param downAfterMillis {@code down-after-milliseconds}
      * @param failoverTimeoutMillis {@code failover-timeout}, in ms
-     * @param parallelSyncs the number of replicas that go over to a new primary at once
-     * @param account the account with which Sentinel logs in at the servers; {@link #SERVER_ACL} suffice
+     * @param parallelSyncs the number of replicas that are repointed to a new primary concurrently
+     * @param account the account that Sentinel uses on the servers; {@link #SERVER_ACL} is sufficient
      */
     public record MonitoredGroup(
             String name,
@@ -44,7 +46,10 @@ public final class SentinelProcess implements AutoCloseable {
             int parallelSyncs,
             TestAccount account) {
 
-        /** A watched group with a quorum of 2, root's account, a failover timeout of 60 s and one replica at a time. */
+        /**
+         * Creates a group with a quorum of 2, the root account, a failover timeout of 60 s and {@code parallel-syncs}
+         * 1.
+         */
         public static MonitoredGroup of(String name, HostPort primary, int downAfterMillis) {
             return new MonitoredGroup(name, primary, 2, downAfterMillis, 60_000, 1, TestAccount.ROOT);
         }
@@ -59,13 +64,13 @@ public final class SentinelProcess implements AutoCloseable {
     private final ChildProcess process;
 
     /**
-     * Creates a Sentinel that isn't started yet. Throws if there is no Redis on this machine.
+     * Creates a Sentinel without starting it. Throws if Redis is not installed.
      *
-     * @param name the name for messages and file names; unique in the work directory
-     * @param address the address at which the Sentinel answers; a literal address of its host
-     * @param workDir the work directory. All files go into {@code work/name}, which is created
-     * @param groups the groups that the Sentinel watches from its first start on; later it keeps its own list
-     * @param settings further lines of the configuration, such as {@code requirepass secret}
+     * @param name the name used in messages and file names; unique in the work directory
+     * @param address the listen address; a literal IP address of the host
+     * @param workDir the work directory. All files go into {@code workDir/name}, which is created
+     * @param groups the groups to monitor at first start; afterwards Sentinel maintains its own configuration file
+     * @param settings additional configuration lines, such as {@code requirepass secret}
      */
     public SentinelProcess(
             String name,
@@ -96,7 +101,7 @@ public final class SentinelProcess implements AutoCloseable {
         text.append("bind ").append(address.host()).append('\n');
         text.append("port ").append(address.port()).append('\n');
         text.append("dir ").append(directory).append('\n');
-        // Sentinels of one machine would all tell of the address from which they come.
+        // Otherwise all Sentinels on one machine would announce the same source IP address.
         text.append("sentinel announce-ip ").append(address.host()).append('\n');
         text.append("sentinel announce-port ").append(address.port()).append('\n');
         for (MonitoredGroup group : groups) {
@@ -122,12 +127,12 @@ public final class SentinelProcess implements AutoCloseable {
         return name;
     }
 
-    /** The address at which the Sentinel answers. */
+    /** The Sentinel's listen address. */
     public HostPort address() {
         return address;
     }
 
-    /** Starts the Sentinel and returns at once. */
+    /** Starts the Sentinel without waiting for it to be ready. */
     public void start() throws IOException {
         if (!Files.exists(file())) {
             Files.createDirectories(directory);
@@ -136,7 +141,7 @@ public final class SentinelProcess implements AutoCloseable {
         process.start();
     }
 
-    /** Opens a new connection without a login, from the Sentinel's own host. Each answer may take 2 s. */
+    /** Opens an unauthenticated connection from the Sentinel's own host, with a 2 s timeout. */
     public Jedis connect() {
         try {
             return host.call(() -> new Jedis(
@@ -153,7 +158,7 @@ public final class SentinelProcess implements AutoCloseable {
         }
     }
 
-    /** Waits until the Sentinel answers. Throws with the end of its log if it ends or the limit passes. */
+    /** Waits until the Sentinel responds. If it exits or the timeout expires, throws with the tail of its log. */
     public void awaitReady(Duration timeout) throws IOException {
         await("doesn't respond", timeout, () -> {
             try (Jedis client = connect()) {
@@ -163,10 +168,10 @@ public final class SentinelProcess implements AutoCloseable {
     }
 
     /**
-     * Waits until the Sentinel finds the group's primary up, and knows the given numbers of replicas and of other Sentinels. All those
-     * replicas must be up.
+     * Waits until the Sentinel has discovered the given numbers of replicas and other Sentinels, and reports the
+     * primary and all replicas as up.
      *
-     * @throws IOException when the limit passes; the message says what the Sentinel knows
+     * @throws IOException on timeout; the message includes the state that the Sentinel reported
      */
     public void awaitDiscovery(String group, int replicas, int otherSentinels, Duration timeout) throws IOException {
         await("has not discovered all of " + group, timeout, () -> {
@@ -184,7 +189,7 @@ public final class SentinelProcess implements AutoCloseable {
         });
     }
 
-    /** Waits until nothing is missing any more. */
+    /** Polls until {@code check} returns null. Any other value describes the unmet condition. */
     private void await(String description, Duration timeout, Supplier<@Nullable String> check) throws IOException {
         AtomicReference<@Nullable String> mismatch = new AtomicReference<>();
         boolean finished = Polling.becomesTrue(timeout, Duration.ofMillis(10), () -> {
@@ -207,7 +212,7 @@ public final class SentinelProcess implements AutoCloseable {
         process.kill9();
     }
 
-    /** Sends SIGSTOP and returns when every thread stands still. */
+    /** Sends SIGSTOP and waits until all threads have stopped. */
     public void freeze() {
         process.freeze();
     }
@@ -217,7 +222,7 @@ public final class SentinelProcess implements AutoCloseable {
         process.thaw();
     }
 
-    /** Kills the Sentinel and waits for its end; the directory stays. */
+    /** Kills the Sentinel and waits for it to exit. Its directory is kept. */
     @Override
     public void close() throws IOException {
         process.close();

@@ -14,9 +14,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the programs of the real servers: a path given in the environment ({@code HA_MYSQLD}, {@code HA_MARIADBD},
- * {@code HA_REDIS_SERVER}, {@code HA_ELASTICSEARCH}, {@code HA_NAMED}, {@code HA_HAPROXY}), the directory that {@code scripts/install-servers.sh} fills, then {@code PATH}. A server that is
- * missing or too old is an {@link IllegalStateException} that names the command that brings it.
+ * Locates server binaries. A path set in the environment ({@code HA_MYSQLD}, {@code HA_MARIADBD}, {@code
+ * HA_REDIS_SERVER}, {@code HA_ELASTICSEARCH}, {@code HA_NAMED}, {@code HA_HAPROXY}) takes precedence; otherwise the
+ * install directory of {@code scripts/install-servers.sh} is searched, then {@code PATH}. A missing or outdated server
+ * causes an {@link IllegalStateException} whose message gives the install command.
  */
 public final class ServerBinaries {
 
@@ -79,7 +80,7 @@ public final class ServerBinaries {
         return find("redis", "HA_REDIS_SERVER", "redis-server", "--version", 7, 0, false, null);
     }
 
-    /** Redis 8.0 or newer, besides what {@link #redis} finds. */
+    /** Redis 8.0 or newer, installed alongside the version that {@link #redis} finds. */
     public static Program newestRedis() {
         return find(
                 "redis-newest",
@@ -111,7 +112,7 @@ public final class ServerBinaries {
         Path home = override != null && !override.isEmpty()
                 ? Path.of(override)
                 : directory().resolve("elasticsearch");
-        // Its own jar tells the version; the program would take a second for it.
+        // Read the version from the jar's file name; running the program would take a second.
         try (DirectoryStream<Path> jars = Files.newDirectoryStream(home.resolve("lib"), "*search-[0-9]*.jar")) {
             for (Path jar : jars) {
                 Matcher version = ELASTICSEARCH_JAR.matcher(String.valueOf(jar.getFileName()));
@@ -159,10 +160,10 @@ public final class ServerBinaries {
     }
 
     /**
-     * Runs a program of the PATH to its end.
+     * Runs a program from the PATH to completion.
      *
      * @return the program's output
-     * @throws IOException if the program ended with an error; the message contains the output
+     * @throws IOException if the program fails; the message contains its output
      */
     public static String run(String program, String... arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(onPath(program).toString()));
@@ -170,7 +171,7 @@ public final class ServerBinaries {
         return Shell.run(command, "");
     }
 
-    /** The program of that name on the PATH, also in the directories of system programs. */
+    /** Locates a program on the PATH or in the sbin directories. */
     public static Path onPath(String name) {
         for (Path candidate : candidates(name)) {
             if (Files.isExecutable(candidate)) {
@@ -181,8 +182,8 @@ public final class ServerBinaries {
     }
 
     /**
-     * The library that gives a program another wall clock when it is preloaded. The path is {@code HA_LIBFAKETIME} if that is set, and
-     * otherwise the path where Debian puts the library.
+     * Locates libfaketime, which is preloaded to change a program's wall clock. Uses {@code HA_LIBFAKETIME} if set,
+     * otherwise Debian's install location.
      */
     public static Path faketime() {
         String override = System.getenv("HA_LIBFAKETIME");

@@ -5,15 +5,15 @@ import java.util.List;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * The plan of a database server.
+ * The specification of a database server.
  *
- * @param name the name for messages and file names; unique in the work directory
+ * @param name the name used in messages and file names; unique in the work directory
  * @param address the address to which clients connect; in 127.0.0.0/8
- * @param adminPort the port that stays open when there are too many connections, on the same address
- * @param serverId the server's number in replication; unique in its group
- * @param workDir the work directory. All files of the server go into {@code work/name}, which is created
+ * @param adminPort the administrative port on the same address, which stays usable when the connection limit is reached
+ * @param serverId the replication server ID; unique in the group
+ * @param workDir the work directory. All files of the server go into {@code workDir/name}, which is created
  * @param host the host on which the server runs
- * @param settings further lines of the configuration, such as {@code max_connections=50}
+ * @param settings additional configuration lines, such as {@code max_connections=50}
  */
 public record ServerSpec(
         String name, HostPort address, int adminPort, int serverId, Path workDir, Host host, List<String> settings) {
@@ -23,19 +23,22 @@ public record ServerSpec(
         settings = List.copyOf(settings);
     }
 
-    /** The plan of a server on this machine, with an admin port 10 000 above the address's port. */
+    /**
+     * Creates a spec for a local server. The admin port is the client port plus 10,000, or minus 10,000 if that would
+     * be out of range.
+     */
     public static ServerSpec of(String name, HostPort address, int serverId, Path workDir) {
         int port = address.port();
         int adminPort = port <= 55_535 ? port + 10_000 : port - 10_000;
         return new ServerSpec(name, address, adminPort, serverId, workDir, Host.local(), List.of());
     }
 
-    /** A copy of this plan on another host. */
+    /** Returns a copy with the given host. */
     public ServerSpec withHost(Host newHost) {
         return new ServerSpec(name, address, adminPort, serverId, workDir, newHost, settings);
     }
 
-    /** A copy of this plan with other further settings. */
+    /** Returns a copy with the additional configuration lines replaced. */
     public ServerSpec withSettings(List<String> lines) {
         return new ServerSpec(name, address, adminPort, serverId, workDir, host, lines);
     }

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 
-/** Runs short commands to their end. */
+/** Runs short-lived commands to completion. */
 final class Shell {
 
     private static final int TIMEOUT_SECONDS = 120;

@@ -4,33 +4,36 @@ import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
 
-/** A real MySQL or MariaDB server: read only at each start, no replication running, no semi-synchronous replication. */
+/** A real MySQL or MariaDB server. It always starts read-only, with replication stopped and semi-sync disabled. */
 public interface SqlServer extends DatabaseServer {
 
-    /** The server's number in replication. */
+    /** The replication server ID. */
     int serverId();
 
     /** The port for administration, on the same address. */
     int adminPort();
 
-    /** The directory of the server's programs, such as the reader of binary logs. */
+    /** The directory of the server's command-line tools, such as {@code mysqlbinlog}. */
     Path toolsDir();
 
     /** A shell command that stops the server. */
     String stopCommand();
 
-    /** A shell command that has the server started again. */
+    /** A shell command that requests a start of the stopped server. */
     String startCommand();
 
-    /** JDBC address for an account, with the password in it, in the schema {@code app}. */
+    /** Returns the JDBC URL of the {@code app} schema, including the account's credentials. */
     String url(TestAccount account);
 
-    /** A new connection of root. */
+    /** Opens a connection as root. */
     Connection connectAsRoot() throws SQLException;
 
     /** Runs statements as root, one after another, on one connection. */
     void executeAsRoot(String... statements) throws SQLException;
 
-    /** The first column of the first row that root gets; empty when there is no row or it is null. */
+    /**
+     * Runs a query as root and returns the first column of the first row, or an empty string if there is no row or the
+     * value is NULL.
+     */
     String queryAsRoot(String query) throws SQLException;
 }

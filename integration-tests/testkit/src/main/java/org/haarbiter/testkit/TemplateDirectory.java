@@ -14,22 +14,22 @@ import java.util.HexFormat;
 import java.util.List;
 
 /**
- * A data directory with the testkit's accounts in it, made once for each version of a server and each text of the accounts,
- * then copied for every server: a copy takes a tenth of the time.
+ * A cached data directory that contains the testkit's accounts. It is initialized once per server version and account
+ * script, then copied for each server, which is ten times faster than initializing.
  */
 final class TemplateDirectory {
 
-    /** The lock that admits one thread of this JVM at a time. The file lock below keeps out other JVMs only. */
+    /** Serializes the threads of this JVM. The file lock only excludes other JVMs. */
     private static final Object LOCK = new Object();
 
-    /** Fills an empty directory. */
+    /** Initializes a new data directory. */
     interface Initialiser {
         void fill(Path dataDir) throws IOException;
     }
 
     private TemplateDirectory() {}
 
-    /** Copies the template to {@code target}, which must not exist; makes the template first when it isn't there. */
+    /** Copies the template to {@code target}, which must not exist. Creates the template first if necessary. */
     static void copyTo(Path target, String kind, String version, String accounts, Initialiser initialiser)
             throws IOException {
         Path templates = ServerBinaries.directory().resolve("templates");

@@ -1,14 +1,17 @@
 package org.haarbiter.testkit;
 
-/** The accounts that every database server of the testkit has. The passwords protect nothing: the servers listen on loopback. */
+/**
+ * The accounts on every testkit database server. The passwords are not secret, because the servers listen only on
+ * loopback addresses.
+ */
 public enum TestAccount {
-    /** The account that may do anything, also over TCP. */
+    /** The superuser account, which can also log in over TCP. */
     ROOT("root", "secret-root"),
-    /** The agent's account, with the rights that it needs and no more. */
+    /** The agent's account, with the minimum privileges that it needs. */
     AGENT("ha_agent", "secret-agent"),
-    /** The account with which replicas log in at their source. */
+    /** The account that replicas use to connect to their source. */
     REPLICATION("repl", "secret-repl"),
-    /** The application's account: it may do everything in the schema {@code app}, and nothing else. */
+    /** The application's account. On SQL servers it has all privileges on the {@code app} schema and no others. */
     APPLICATION("app", "secret-app");
 
     private final String user;

@@ -17,12 +17,12 @@ import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * Hosts as network namespaces, joined by a switch that is a namespace too. Their addresses are 127.77.0.1, 127.77.0.2 and
- * so on, in the order of their names; nothing of this machine's own network is touched. Traffic is cut at the switch, so
- * that it is lost without a word, as behind a pulled cable.
+ * A virtual network whose hosts are network namespaces, connected by a bridge in a separate namespace. Hosts get the
+ * addresses 127.77.0.1, 127.77.0.2 and so on, in the order given; the machine's own network is not modified. Faults
+ * drop packets silently at the bridge, as if a cable were pulled.
  *
- * <p>A process reaches a host by {@link Host#commandPrefix()}, a thread of this JVM by {@link Host#threadFactory} or {@link Host#call}:
- * sockets that such a thread opens are on that host. Needs root. Threads: any; changes are made one at a time.
+ * <p>Use {@link Host#commandPrefix()} to run a process on a host, and {@link Host#threadFactory} or {@link Host#call}
+ * to open sockets there from this JVM. Requires root. Thread-safe; changes are serialized.
  */
 public final class VirtualNetwork implements AutoCloseable {
 
@@ -40,7 +40,7 @@ public final class VirtualNetwork implements AutoCloseable {
         int close(int descriptor) throws LastErrorException;
     }
 
-    /** A host of the testkit. */
+    /** A host in the virtual network. */
     public static final class Node implements Host {
         private final String name;
         private final String namespace;
@@ -86,7 +86,7 @@ public final class VirtualNetwork implements AutoCloseable {
         @Override
         public <T> T call(Callable<T> callable) throws Exception {
             FutureTask<T> task = new FutureTask<>(callable);
-            // A thread of its own: a namespace is a property of a thread, and this one's must stay as it is.
+            // Use a new thread: the network namespace is per thread, and the caller's must not change.
             Thread thread = threadFactory("call").newThread(task);
             thread.start();
             try {
@@ -147,7 +147,7 @@ public final class VirtualNetwork implements AutoCloseable {
         }
     }
 
-    /** Makes the hosts and joins them; takes everything away again when that fails. At most 200 hosts. */
+    /** Creates and connects the hosts, at most 200. Cleans up on failure. */
     public static VirtualNetwork open(List<String> names) throws IOException {
         if (names.isEmpty() || names.size() > 200) {
             throw new IllegalArgumentException("hosts: " + names.size() + " (must be 1 to 200)");
@@ -185,7 +185,8 @@ public final class VirtualNetwork implements AutoCloseable {
                     "netns",
                     switchNamespace);
             appendLine(script, ip, "-n", switchNamespace, "link set", node.port, "master bridge up");
-            // With these, 127.77.0.0/24 is a network like any other and not this host itself.
+            // Set route_localnet and remove the local route, so that 127.77.0.0/24 is routed like an ordinary subnet
+            // instead of as loopback.
             String settings = "/proc/sys/net/ipv4/conf/";
             appendLine(
                     script,
@@ -230,7 +231,7 @@ public final class VirtualNetwork implements AutoCloseable {
         Shell.run(List.of(ip, "netns", "exec", switchNamespace, nft, "-f", "-"), rules);
     }
 
-    /** The host of that name. */
+    /** Returns the host with the given name. */
     public Node host(String name) {
         Node node = nodes.get(name);
         if (node == null) {
@@ -244,26 +245,26 @@ public final class VirtualNetwork implements AutoCloseable {
         return new ArrayList<>(nodes.values());
     }
 
-    /** Cuts all traffic to and from the host. */
+    /** Drops all traffic to and from the host. */
     public void cut(Node host) throws IOException {
         requireNotDelayed(host);
         applyRules("add element bridge testkit from { " + host.port + " }\nadd element bridge testkit to { " + host.port
                 + " }\n");
     }
 
-    /** Drops all that the host sends. The host still receives packets. */
+    /** Drops the host's outbound traffic. Inbound traffic is unaffected. */
     public void cutFrom(Node host) throws IOException {
         requireNotDelayed(host);
         applyRules("add element bridge testkit from { " + host.port + " }\n");
     }
 
-    /** Drops all that is sent to the host. The others still receive its packets. */
+    /** Drops the host's inbound traffic. Outbound traffic is unaffected. */
     public void cutTo(Node host) throws IOException {
         requireNotDelayed(host);
         applyRules("add element bridge testkit to { " + host.port + " }\n");
     }
 
-    /** Cuts the traffic between the two hosts, in both directions. */
+    /** Drops traffic between the two hosts, in both directions. */
     public void cut(Node first, Node second) throws IOException {
         requireNotDelayed(first);
         requireNotDelayed(second);
@@ -271,13 +272,13 @@ public final class VirtualNetwork implements AutoCloseable {
                 + first.port + " }\n");
     }
 
-    /** Cuts the traffic between the hosts of one side and the hosts of the other, in both directions. */
+    /** Drops traffic between the two sets of hosts, in both directions. */
     public void partition(List<Node> side, List<Node> others) throws IOException {
         partitionOneWay(side, others);
         partitionOneWay(others, side);
     }
 
-    /** Drops all that the senders send to the receivers. The opposite direction still works. */
+    /** Drops traffic from the senders to the receivers. The opposite direction is unaffected. */
     public void partitionOneWay(List<Node> senders, List<Node> receivers) throws IOException {
         StringBuilder rules = new StringBuilder();
         for (Node sender : senders) {
@@ -293,7 +294,7 @@ public final class VirtualNetwork implements AutoCloseable {
         applyRules(rules.toString());
     }
 
-    /** Drops a random share of the packets to and from the host: 1 to 100 per cent. */
+    /** Randomly drops the given percentage (1 to 100) of the packets to and from the host. */
     public void dropPackets(Node host, int percent) throws IOException {
         if (percent < 1 || percent > 100) {
             throw new IllegalArgumentException("percent: " + percent + " (must be 1 to 100)");
@@ -304,8 +305,8 @@ public final class VirtualNetwork implements AutoCloseable {
     }
 
     /**
-     * Delays all traffic to and from the host by the given time each way, plus or minus {@code jitter}. A delay can't be combined with a
-     * cut or with loss at that host.
+     * Delays all traffic to and from the host by the given time each way, plus or minus {@code jitter}. Can't be
+     * combined with a partition or packet loss on the same host.
      */
     public void delay(Node host, Duration delay, Duration jitter) throws IOException {
         synchronized (this) {
@@ -328,7 +329,10 @@ public final class VirtualNetwork implements AutoCloseable {
         }
     }
 
-    /** Throws if the host is delayed: its frames don't come through the port that the rules know. */
+    /**
+     * Throws if the host is delayed: its frames then enter the bridge through another port, which the nftables rules
+     * don't match.
+     */
     private synchronized void requireNotDelayed(Node host) {
         if (delayed.containsKey(host)) {
             throw new IllegalStateException(
@@ -359,12 +363,12 @@ public final class VirtualNetwork implements AutoCloseable {
         }
     }
 
-    /** Restores all traffic to and from the host, whatever was cut, lost or delayed there. */
+    /** Removes all partitions, packet loss and delay from the host. */
     public void heal(Node host) throws IOException {
         removeDelay(host);
         StringBuilder rules = new StringBuilder();
         appendLine(rules, "flush chain bridge testkit", host.lossChain());
-        // Adding first makes deleting valid also where nothing was cut.
+        // nft fails to delete a missing element, so add each element before deleting it.
         for (String set : List.of("from", "to")) {
             addAndDelete(rules, set, host.port);
         }
@@ -401,7 +405,10 @@ public final class VirtualNetwork implements AutoCloseable {
         applyRules(rules.toString());
     }
 
-    /** Takes the hosts away. Processes on them must have been ended before: they keep their namespace alive. */
+    /**
+     * Deletes the namespaces. Stop all processes on the hosts first, because a running process keeps its namespace
+     * alive.
+     */
     @Override
     public void close() throws IOException {
         for (Node node : nodes.values()) {
@@ -423,8 +430,7 @@ public final class VirtualNetwork implements AutoCloseable {
     }
 
     /**
-     * Removes the namespaces without throwing. This is for the end of the JVM and for a failed start, where no caller is left to throw
-     * to.
+     * Deletes the namespaces and prints any error instead of throwing. Used at JVM shutdown and after a failed start.
      */
     private void removeQuietly() {
         try {

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Optional;
 import org.haarbiter.common.model.HostPort;
 
-/** The acknowledgements that a client saw, in the order in which it saw them. All times are {@link System#nanoTime()} of one JVM. */
+/**
+ * The write acknowledgements that a client received, in order. All times are {@link System#nanoTime()} values from one
+ * JVM.
+ */
 public final class WriteHistory {
 
     private static final double NANOS_PER_MILLI = 1e6;
@@ -14,26 +17,25 @@ public final class WriteHistory {
     /**
      * One acknowledged write.
      *
-     * @param id what was written
-     * @param server the server that the connection was to
-     * @param connectedNanos when that connection began to be opened
+     * @param id the ID that was written
+     * @param server the server that acknowledged the write
+     * @param connectedNanos when the connection attempt started
      * @param sentNanos just before the statement was sent
      * @param ackedNanos just after the OK was read
      */
     public record Acknowledgement(long id, HostPort server, long connectedNanos, long sentNanos, long ackedNanos) {}
 
     /**
-     * The outage that a fault caused for the client. Milliseconds are counted from the fault.
+     * The outage that a fault caused for the client. Times are in milliseconds since the fault.
      *
-     * @param lastOldMillis the last acknowledgement by the old server; negative if it was before the fault
+     * @param lastOldMillis the last acknowledgement by the old primary; negative if it preceded the fault
      * @param firstNewMillis the first acknowledgement by any other server, on any connection
-     * @param newServer the server that gave this first acknowledgement
-     * @param firstFreshMillis the first acknowledgement by another server on a connection that began to be opened after the
-     *     fault
+     * @param newServer the server that sent that acknowledgement
+     * @param firstFreshMillis the first acknowledgement by another server on a connection initiated after the fault
      */
     public record Outage(double lastOldMillis, double firstNewMillis, HostPort newServer, double firstFreshMillis) {
 
-        /** How long no server acknowledged anything; negative when two did at once. */
+        /** Returns how long no server acknowledged writes; negative if the old and new primaries overlapped. */
         public double durationMillis() {
             return firstNewMillis - lastOldMillis;
         }
@@ -41,10 +43,10 @@ public final class WriteHistory {
 
     private final List<Acknowledgement> acks;
 
-    /** A history of these acknowledgements, in any order. */
+    /** Creates a history from acknowledgements in any order. */
     public WriteHistory(List<Acknowledgement> acks) {
         List<Acknowledgement> sorted = new ArrayList<>(acks);
-        // Compared by difference: nanoTime may pass through its largest value.
+        // Compare by difference, because nanoTime can overflow.
         sorted.sort((a, b) -> Long.signum(a.ackedNanos() - b.ackedNanos()));
         this.acks = List.copyOf(sorted);
     }
@@ -62,7 +64,7 @@ public final class WriteHistory {
                 .toList();
     }
 
-    /** The part that was acknowledged from one moment to another, both included. */
+    /** Returns the writes acknowledged in the given interval, both ends inclusive. */
     public WriteHistory between(long fromNanos, long toNanos) {
         return new WriteHistory(acks.stream()
                 .filter(a -> a.ackedNanos() - fromNanos >= 0 && toNanos - a.ackedNanos() >= 0)
@@ -70,8 +72,8 @@ public final class WriteHistory {
     }
 
     /**
-     * The outage that a fault of the server {@code oldPrimary} made; empty until another server acknowledged a write on a
-     * connection opened after the fault.
+     * Returns the outage caused by a fault of {@code oldPrimary}. Empty until another server has acknowledged a write
+     * on a connection opened after the fault.
      */
     public Optional<Outage> outage(long faultNanos, HostPort oldPrimary) {
         double lastOld = Double.NEGATIVE_INFINITY;
@@ -79,7 +81,7 @@ public final class WriteHistory {
         Acknowledgement firstFresh = null;
         for (Acknowledgement a : acks) {
             if (a.server().equals(oldPrimary)) {
-                // A server that comes back later as primary again is not part of this outage.
+                // Ignore acknowledgements after the outage has ended, in case the old primary is promoted again.
                 if (firstFresh == null) {
                     lastOld = millis(faultNanos, a.ackedNanos());
                 }
@@ -102,7 +104,7 @@ public final class WriteHistory {
                 millis(faultNanos, firstFresh.ackedNanos())));
     }
 
-    /** The longest time without any acknowledgement between the first and the last of this history; 0 for fewer than two. */
+    /** Returns the longest gap between consecutive acknowledgements, or 0 if there are fewer than two. */
     public double maxGapMillis() {
         double maxGap = 0;
         for (int i = 1; i < acks.size(); i++) {
@@ -113,19 +115,18 @@ public final class WriteHistory {
     }
 
     /**
-     * How long two servers acknowledged writes at the same time; 0 if they don't overlap. The overlap runs from a second server's first
-     * acknowledgement to the last acknowledgement by this history's first server. Call this method on the part of one switch
-     * ({@link #between}). The times come from the client's threads. So a thread that waited for a processor can make the overlap look
-     * too long, never too short.
+     * Returns how long two servers acknowledged writes concurrently, or 0 if they did not. The overlap runs from a
+     * second server's first acknowledgement to the first server's last. Restrict the history to one switch with {@link
+     * #between} first. Timestamps are taken on client threads, so scheduling delays can show an overlap where there was
+     * none.
      */
     public double twoWritersMillis() {
         return overlapMillis(false);
     }
 
     /**
-     * The proven time for which two servers acknowledged writes at once. It counts only writes that the first server acknowledged and
-     * that were sent after the second server's first acknowledgement had been read. Anything above 0 proves that two servers took writes
-     * at once.
+     * Like {@link #twoWritersMillis}, but counts only writes that were sent to the first server after the second
+     * server's first acknowledgement was received. Any value above 0 proves a split brain.
      */
     public double provenTwoWritersMillis() {
         return overlapMillis(true);

@@ -24,47 +24,53 @@ import org.xbill.DNS.Name;
 import org.xbill.DNS.TextParseException;
 
 /**
- * A client that writes all the time, and checks the acknowledgements that it got. Each write inserts one number that was never used
- * before. The outcome of an unanswered write stays open, so it is never counted as acknowledged.
+ * A client that writes continuously and records the acknowledgements for verification. Each write inserts a unique ID.
+ * A write without a response has an unknown outcome and is never counted as acknowledged.
  *
- * <p>Besides the connections that carry the load, scouts look for the first server that takes a write. During silence they repeat
- * the client's lookup every few milliseconds, and try each returned address at once. They make one attempt at a time for an address,
- * so a connection that hangs on a dead server hides nothing. With {@link AnyMember} a scout tries each member all the time, so that
- * two servers that take writes at once are seen.
+ * <p>In addition to the load connections, probe threads detect the first writable server. While writes are stalled,
+ * they repeat the primary lookup every few milliseconds and try the returned address immediately. Each address has at
+ * most one attempt in flight, on its own thread, so a connection that hangs on a dead server does not delay detection.
+ * With {@link AnyMember}, every member is probed continuously in order to detect split brain.
  *
- * <p>Threads: the load has its own; every method may be called from any thread.
+ * <p>Runs on its own threads. Thread-safe.
  */
 public final class WriteWorkload implements AutoCloseable {
 
     private static final Duration LOOKUP_TIMEOUT = Duration.ofMillis(50);
     private static final int MAX_ATTEMPTS_BEHIND = 10;
-    /** The pause of a scout. Three members that refuse a write every 2 ms would take more of a small machine than the load itself. */
+    /**
+     * The interval between probes of a member while writes succeed. Probing three members every 2 ms would use more CPU
+     * than the load itself.
+     */
     private static final int PROBE_PAUSE_MILLIS = 20;
 
     private static final int WARM_UP_ROUNDS = 20;
 
-    /** The polling interval of a caller that waits. The awaited event itself is timed by the writers. */
+    /**
+     * The poll interval of the await methods. It does not affect measurements, because the writer threads take the
+     * timestamps.
+     */
     private static final long POLL_NANOS = 10_000_000L;
-    /** The time after which a load connection retries by itself if no scout has succeeded. */
+    /** The interval at which a load connection retries while no probe has succeeded. */
     private static final long FALLBACK_RETRY_NANOS = 20_000_000L;
 
-    /** Where a client looks for the primary. */
+    /** How the client finds the primary. */
     public sealed interface Target permits DnsName, Sentinels, AnyMember {}
 
     /**
-     * A target that finds the primary by a name, asked of one DNS server at each connect. The client knows nothing else.
+     * Finds the primary only by resolving a DNS name on each connect.
      *
-     * @param dns the server to ask
-     * @param name the name of the writable server
-     * @param port the database's port
+     * @param dns the DNS server to query
+     * @param name the primary's DNS name
+     * @param port the database port
      */
     public record DnsName(HostPort dns, String name, int port) implements Target {}
 
     /**
-     * A target that finds the primary by asking Redis Sentinels, or servers that answer like them. The client knows nothing else.
+     * Finds the primary only by querying Redis Sentinels or Sentinel-compatible servers.
      *
-     * @param addresses the Sentinels; one is asked as long as it answers, then the next
-     * @param group the Sentinels' name for the group
+     * @param addresses the Sentinels; each is used until a request fails, then the next
+     * @param group the master name in Sentinel's configuration
      */
     public record Sentinels(List<HostPort> addresses, String group) implements Target {
         /** Copies the list. */
@@ -86,17 +92,17 @@ public final class WriteWorkload implements AutoCloseable {
     }
 
     /**
-     * The client's behaviour.
+     * The workload configuration.
      *
-     * @param connections the number of connections that carry the load; 1 to 64
-     * @param writesPerSecond the rate over all connections; 1 to 20 000
+     * @param connections the number of load connections; 1 to 64
+     * @param writesPerSecond the total rate across all connections; 1 to 20,000
      * @param connectTimeoutMillis at least 1
-     * @param socketTimeoutMillis the time after which a connection without an answer is given up; at least 1
-     * @param firstId the first number written
-     * @param warmServers servers to which one more connection is held open, as an application's readers would do. MySQL's logins are
-     *     quick only for an account that it has seen since its start (1 ms, else 6 ms)
+     * @param socketTimeoutMillis how long to wait for a response before closing the connection; at least 1
+     * @param firstId the first ID to write
+     * @param warmServers servers to which an extra connection is kept open, as an application's readers would do. This
+     * warms MySQL's authentication cache: a cached login takes 1 ms instead of 6 ms
      * @param host the host on which the client runs
-     * @param client the client that speaks with the servers
+     * @param client the database client
      */
     public record Config(
             int connections,
@@ -123,12 +129,15 @@ public final class WriteWorkload implements AutoCloseable {
             }
         }
 
-        /** The default behaviour: JDBC, limits of 500 ms to connect and 1 s to answer, numbers from 1, on this machine. */
+        /**
+         * Returns the defaults: JDBC from the local host, a 500 ms connect timeout, a 1 s socket timeout and IDs
+         * starting at 1.
+         */
         public static Config of(int connections, int writesPerSecond) {
             return new Config(connections, writesPerSecond, 500, 1_000, 1, List.of(), Host.local(), DataClient.jdbc());
         }
 
-        /** A copy with limits of 10 s, so that a failed write says something about the server, and not about a busy machine. */
+        /** Returns a copy with 10 s timeouts, so that an overloaded test machine does not cause write failures. */
         public Config withLongTimeouts() {
             return new Config(connections, writesPerSecond, 10_000, 10_000, firstId, warmServers, host, client);
         }
@@ -146,7 +155,7 @@ public final class WriteWorkload implements AutoCloseable {
                     client);
         }
 
-        /** A copy with another first number. */
+        /** Returns a copy with the given first ID. */
         public Config withFirstId(long id) {
             return new Config(
                     connections,
@@ -172,7 +181,7 @@ public final class WriteWorkload implements AutoCloseable {
                     client);
         }
 
-        /** A copy that speaks with the servers through another client. */
+        /** Returns a copy that uses the given database client. */
         public Config withClient(DataClient newClient) {
             return new Config(
                     connections,
@@ -208,11 +217,12 @@ public final class WriteWorkload implements AutoCloseable {
         this.config = config;
         this.nextId = new AtomicLong(config.firstId());
         this.executor = Executors.newCachedThreadPool(config.host().threadFactory("write-load"));
-        // A pause of some writes is ordinary at a low rate; below 10 ms it says nothing on a busy machine.
+        // Writes count as stalled after four write intervals, but no sooner than 10 ms: shorter gaps are normal on a
+        // busy machine.
         this.probeAfterNanos = Math.max(10_000_000L, 4_000_000_000L / config.writesPerSecond());
     }
 
-    /** Starts writing; returns at once, also when no server takes a write yet. */
+    /** Starts writing in the background. Returns immediately, even if no server is writable yet. */
     public static WriteWorkload start(Target target, Config config) {
         WriteWorkload workload = new WriteWorkload(target, config);
         workload.startThreads();
@@ -239,8 +249,8 @@ public final class WriteWorkload implements AutoCloseable {
     }
 
     /**
-     * Rehearses the work of an outage before one happens. The driver loads its classes for a server's error at the first such error, and
-     * a first connect runs uncompiled. Each takes 20 ms, which would be counted as outage.
+     * Warms up the error and reconnect paths. The driver loads its error classes at the first server error, and the
+     * first connects run before JIT compilation. Each costs 20 ms, which would otherwise be measured as outage.
      */
     private void warmUp() {
         HostPort server = lastServer;
@@ -292,7 +302,7 @@ public final class WriteWorkload implements AutoCloseable {
         }
     }
 
-    // ---- the load ----
+    // ---- load connections ----
 
     private void writeLoop(int number) {
         long intervalNanos = 1_000_000_000L * config.connections() / config.writesPerSecond();
@@ -307,7 +317,7 @@ public final class WriteWorkload implements AutoCloseable {
                     LockSupport.parkNanos(wait);
                     continue;
                 }
-                // A load that was stopped for a second doesn't send that second's writes all at once.
+                // After a long stall, reset the schedule instead of sending the missed writes in a burst.
                 due = wait < -MAX_ATTEMPTS_BEHIND * intervalNanos ? System.nanoTime() : due + intervalNanos;
                 Outcome outcome = Outcome.BROKEN;
                 if (connection == null && mayRetry(brokenNanos, triedNanos)) {
@@ -336,9 +346,9 @@ public final class WriteWorkload implements AutoCloseable {
     }
 
     /**
-     * True if a load connection may try again. All load connections break at once, and on few processors their retries would delay the
-     * attempt that counts. So they wait for a scout's success. A client that has a lookup also retries by itself now and then. Without a
-     * lookup only the scouts know where to go.
+     * Returns true if a load connection may reconnect. All load connections fail together, and with few CPUs their
+     * retries would delay the probe that detects the new primary, so they wait for a successful write. With a DNS or
+     * Sentinel target they also retry periodically. With {@link AnyMember} only the probes can find the primary.
      */
     private boolean mayRetry(long brokenNanos, long triedNanos) {
         return lastAckedNanos - brokenNanos > 0
@@ -350,7 +360,7 @@ public final class WriteWorkload implements AutoCloseable {
         return server == null ? null : connect(server);
     }
 
-    /** Resolves the target to the primary's current address. Belongs to one thread. */
+    /** Resolves the target to the primary's current address. Not thread-safe. */
     private final class Resolver implements AutoCloseable {
         private final @Nullable PrimaryResolver delegate;
 
@@ -371,7 +381,7 @@ public final class WriteWorkload implements AutoCloseable {
             }
         }
 
-        /** True if the target still names a server that refuses writes. An unanswered lookup changes nothing. */
+        /** Returns true if the target still resolves to the server, or if the lookup yields no address. */
         boolean stillResolvesTo(HostPort server) {
             HostPort resolved = current();
             return resolved == null || resolved.equals(server);
@@ -385,7 +395,7 @@ public final class WriteWorkload implements AutoCloseable {
         }
     }
 
-    /** The lookup that this client uses; null if the client tries every member. */
+    /** Creates the resolver for the target, or returns null for {@link AnyMember}. */
     private @Nullable PrimaryResolver newResolver() throws IOException {
         if (target instanceof DnsName name) {
             return new DnsResolverAdapter(
@@ -419,7 +429,7 @@ public final class WriteWorkload implements AutoCloseable {
     private enum Outcome {
         ACKNOWLEDGED,
         REJECTED,
-        /** The server has the write but may lose it: the client may neither count on the write nor repeat it. */
+        /** The server applied the write but may lose it. The client must neither rely on the write nor retry it. */
         UNKNOWN,
         BROKEN
     }
@@ -471,7 +481,7 @@ public final class WriteWorkload implements AutoCloseable {
         }
     }
 
-    // ---- the scouts ----
+    // ---- probes ----
 
     private void probeResolvedPrimary() {
         try (Resolver resolver = new Resolver()) {
@@ -492,7 +502,7 @@ public final class WriteWorkload implements AutoCloseable {
         }
     }
 
-    /** Tries to write on one fresh connection. Repeats the write while it is refused and no other write is acknowledged. */
+    /** Writes on a new connection, and retries while the server rejects writes and the workload is still stalled. */
     private void probeOnce(HostPort server) {
         try {
             Connection connection = connect(server);
@@ -500,7 +510,7 @@ public final class WriteWorkload implements AutoCloseable {
                 return;
             }
             int rejections = 0;
-            // An attempt lasts at most as long as an answer may: then the name is asked again.
+            // Stop after about one socket timeout, so that the next probe starts from a fresh lookup.
             while (running
                     && rejections * config.client().retryMillis() < config.socketTimeoutMillis()
                     && isStalled()) {
@@ -533,7 +543,7 @@ public final class WriteWorkload implements AutoCloseable {
                 connection = null;
             }
             if (outcome == Outcome.ACKNOWLEDGED && previous != Outcome.ACKNOWLEDGED) {
-                // Open since a moment: how long does a client take that isn't connected yet?
+                // The member just became writable. Also measure the time to the first write on a new connection.
                 spawn(() -> writeOnce(member));
             }
             previous = outcome;
@@ -542,7 +552,7 @@ public final class WriteWorkload implements AutoCloseable {
         disconnect(connection);
     }
 
-    /** Pauses before a retry. The pause is short while nothing is acknowledged, since this scout's next write may end the outage. */
+    /** Pauses for the database client's retry delay, which is short because the next write may end the outage. */
     private void pauseBeforeRetry() {
         LockSupport.parkNanos(config.client().retryMillis() * 1_000_000L);
     }
@@ -595,14 +605,16 @@ public final class WriteWorkload implements AutoCloseable {
         return message == null ? e.toString() : message.lines().findFirst().orElse("");
     }
 
-    // ---- what became of it ----
+    // ---- results ----
 
     /** The writes that were acknowledged so far. */
     public WriteHistory history() {
         return new WriteHistory(List.copyOf(acks));
     }
 
-    /** The count of each kind of failure so far, by its text. A client has to live with failures; this map tells which occurred. */
+    /**
+     * Returns the failure counts so far, keyed by operation and error message. Failures are expected during a fault.
+     */
     public Map<String, Long> failures() {
         Map<String, Long> counts = new TreeMap<>();
         failures.forEach((text, count) -> counts.put(text, count.get()));
@@ -614,21 +626,21 @@ public final class WriteWorkload implements AutoCloseable {
         return Optional.ofNullable(lastServer);
     }
 
-    /** The number that the next write will have; all smaller ones from the first on were tried. */
+    /** Returns the ID of the next write. All IDs from the first up to this one, exclusive, have been attempted. */
     public long nextId() {
         return nextId.get();
     }
 
-    /** Waits until the given total of writes was acknowledged and the client is ready to be disturbed. */
+    /** Waits until warm-up has finished and the given total number of writes has been acknowledged. */
     public void awaitAcknowledged(int writes, Duration timeout) {
         await(writes + " acknowledged writes", timeout, () -> warmedUp && acks.size() >= writes);
     }
 
-    /** Waits until that server acknowledged a write that was sent after this call. */
+    /** Waits until the server acknowledges a write that was sent after this call. */
     public void awaitAcknowledgedBy(HostPort server, Duration timeout) {
         long from = System.nanoTime();
         await("a write acknowledged by " + server, timeout, () -> {
-            // lastServer first: it spares the walk through the history.
+            // Check lastServer first to avoid scanning the history.
             return server.equals(lastServer)
                     && acks.stream().anyMatch(a -> a.server().equals(server) && a.sentNanos() - from >= 0);
         });
@@ -653,11 +665,12 @@ public final class WriteWorkload implements AutoCloseable {
     }
 
     /**
-     * The lost writes: the acknowledged numbers that the server doesn't have. Call this once the server has applied everything, and
-     * best after {@link #close}.
+     * Returns the acknowledged IDs that are missing on the server. Call this after the server has applied all
+     * transactions, preferably after {@link #close}.
      */
     public SortedSet<Long> findLostWrites(DatabaseServer server) throws IOException {
-        // Taken before they are read: a write that is acknowledged meanwhile isn't missing.
+        // Snapshot the history before reading the server, so that a write acknowledged in between is not reported as
+        // lost.
         List<Long> expected = history().ids();
         Set<Long> storedIds = config.client().storedIds(server, config.firstId());
         SortedSet<Long> missing = new TreeSet<>(expected);
@@ -674,7 +687,7 @@ public final class WriteWorkload implements AutoCloseable {
         }
         executor.shutdownNow();
         try {
-            // A thread that is inside a connect ends with the limit of the connect.
+            // A thread blocked in connect exits only when the connect timeout expires.
             executor.awaitTermination(config.connectTimeoutMillis() + 1_000L, TimeUnit.MILLISECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

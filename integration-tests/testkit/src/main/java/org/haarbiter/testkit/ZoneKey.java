@@ -4,10 +4,10 @@ import java.security.SecureRandom;
 import java.util.Base64;
 
 /**
- * A key that signs DNS messages (TSIG, hmac-sha256).
+ * A TSIG key (hmac-sha256) for signing DNS messages.
  *
- * @param name the key's name on both sides
- * @param secret base64
+ * @param name the key name, which must match on client and server
+ * @param secret the Base64-encoded secret
  */
 public record ZoneKey(String name, String secret) {
 
@@ -20,12 +20,12 @@ public record ZoneKey(String name, String secret) {
         return new ZoneKey(name, Base64.getEncoder().encodeToString(secret));
     }
 
-    /** The file that BIND's {@code key} statement and {@code nsupdate -k} read. */
+    /** Returns the key as a BIND {@code key} statement, the format that {@code nsupdate -k} also reads. */
     public String asBindText() {
         return "key \"" + name + "\" { algorithm hmac-sha256; secret \"" + secret + "\"; };\n";
     }
 
-    /** Names the key, and never shows the secret. */
+    /** Returns the key name without the secret. */
     @Override
     public String toString() {
         return "key " + name;

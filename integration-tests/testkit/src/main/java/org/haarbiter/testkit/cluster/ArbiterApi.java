@@ -31,7 +31,7 @@ import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
-/** Asks the masters' admin API, as programs do. One thread. */
+/** A client for the masters' admin API. Not thread-safe. */
 public final class ArbiterApi {
     private static final long STABLE_NANOS = 2_000_000_000L;
     private static final long STABLE_TIMEOUT_NANOS = 30_000_000_000L;
@@ -40,14 +40,14 @@ public final class ArbiterApi {
     private static final long POLL_NANOS = 50_000_000;
 
     /**
-     * How long a request waits for a leader. On a busy machine masters elect a leader now and then, and a single request must wait for
-     * that.
+     * How long a request waits for a leader. An overloaded machine causes occasional elections, which must not fail the
+     * request.
      */
     private static final Duration LEADER_TIMEOUT = Duration.ofSeconds(30);
 
-    /** The number of transactions that a replica of a working group may lack at any moment. */
+    /** The maximum lag, in transactions, at which a replica counts as caught up. */
     private static final long MAX_LAG_TRANSACTIONS = 100;
-    /** The lag in bytes that a replica of a working group may have, if positions count bytes. */
+    /** The maximum lag at which a replica counts as caught up, for engines whose positions are byte offsets. */
     private static final long MAX_LAG_BYTES = 100 * 1024;
 
     private final List<HostPort> masters;
@@ -72,7 +72,7 @@ public final class ArbiterApi {
         return masters.stream().map(m -> "http://" + m + "/v1/status").toList();
     }
 
-    /** The group as the leader sees it; null if the leader doesn't know the group, or there is no leader for a long time. */
+    /** Returns the leader's view of the group, or null if the group is unknown or the wait for a leader times out. */
     public @Nullable GroupView group(String name) {
         return queryLeader(groupPath(name), GroupView.class);
     }
@@ -81,13 +81,15 @@ public final class ArbiterApi {
         return "/v1/groups/" + name;
     }
 
-    /** The newest switches of a group, newest first; empty where nobody leads for long. */
+    /** Returns the group's recent switches, newest first. Empty if the wait for a leader times out. */
     public List<SwitchView> switches(String group) {
         AuditLogView log = queryLeader("/v1/log?group=" + group, AuditLogView.class);
         return log == null ? List.of() : log.switches();
     }
 
-    /** Waits until the primary is open, every other member follows it, and DNS shows it; returns the primary's name. */
+    /**
+     * Waits until no switch is in progress, the primary is writable and DNS resolves to it. Returns the primary's name.
+     */
     public String awaitSteady(String group, Duration timeout) {
         return await(
                         group,
@@ -99,7 +101,7 @@ public final class ArbiterApi {
                 .primary();
     }
 
-    /** Waits until DNS shows the present primary everywhere. */
+    /** Waits until no switch is in progress and DNS resolves to the current primary. */
     public void awaitPublished(String group, Duration timeout) {
         await(
                 group,
@@ -108,14 +110,14 @@ public final class ArbiterApi {
                 g -> g.phase().equals("steady") && g.dns().state().equals("served"));
     }
 
-    /** Waits until all members are there, healthy, with commits waiting for as many acknowledgements as they should. */
+    /** Waits until the group has recovered, as defined by {@link #isRecovered}. */
     public void awaitRecovered(String group, int members, Duration timeout) {
         await(group, "has recovered", timeout, g -> isRecovered(g, members));
     }
 
     /**
-     * Waits until all groups have been ok for two seconds, but for half a minute at most. A new group looks whole for a moment before
-     * its replicas are set up anew.
+     * Waits up to 30 s for all groups to stay in state {@code ok} for 2 s, and does not fail on timeout. A new group
+     * briefly appears healthy before its replicas are reconfigured.
      */
     public void awaitStable() {
         long startNanos = System.nanoTime();
@@ -131,7 +133,7 @@ public final class ArbiterApi {
         }
     }
 
-    /** Waits for the group. Returns true once it is whole, and false as soon as a member is kept away for data that only it has. */
+    /** Waits until the group has recovered (returns true) or a diverged member needs a rebuild (returns false). */
     public boolean awaitRecoveredOrDiverged(String group, int members, Duration timeout) {
         GroupView view = await(
                 group,
@@ -142,8 +144,9 @@ public final class ArbiterApi {
     }
 
     /**
-     * True if the member can't come back before it is rebuilt: it holds unacknowledged transactions that the primary lacks. A killed
-     * MariaDB server may hold such a transaction without its number. It then fails to apply the primary's change to that row.
+     * Returns true if the member needs a rebuild to rejoin because it has errant transactions. A killed MariaDB server
+     * may keep such a transaction without its GTID, which shows up as an applier error when the primary changes the
+     * same row.
      */
     public static boolean needsRebuild(MemberView member) {
         return member.role().equals("out-of-sync")
@@ -153,22 +156,26 @@ public final class ArbiterApi {
                                 || problem.code() == ProblemCode.APPLIER_ERROR);
     }
 
-    /** Whether all members are there, healthy, with commits waiting for as many acknowledgements as they should. */
+    /**
+     * Returns true if the group is steady, writable and published in DNS, all members are healthy and caught up, and
+     * the required acks are at the desired value.
+     */
     public static boolean isRecovered(GroupView group, int members) {
         return group.phase().equals("steady")
                 && open(group)
                 && group.guarantees().requiredAcks() == group.guarantees().desiredAcks()
                 && group.members().stream().filter(MemberView::healthy).count() == members
                 && group.members().stream().noneMatch(m -> m.role().equals("out-of-sync") || !isCaughtUp(group, m))
-                // A cluster has been compared with the primary; one that settings keep from promotion, too.
+                // Wait for an Elasticsearch cluster to be compared with the primary, even if its settings exclude it
+                // from promotion.
                 && group.members().stream()
                         .allMatch(m -> m.agent().electable() || m.problems().isEmpty())
                 && group.dns().state().equals("served");
     }
 
     /**
-     * True if a member has caught up. Health doesn't tell: an empty server that has begun to receive is a healthy replica, with the
-     * group's whole history to go.
+     * Returns true if the member's lag is within the limit. Health alone is not enough: an empty replica is healthy as
+     * soon as it starts replicating.
      */
     private static boolean isCaughtUp(GroupView group, MemberView member) {
         Long behind = member.replication().transactionsBehind();
@@ -186,18 +193,18 @@ public final class ArbiterApi {
                         && m.writes().writable());
     }
 
-    /** All decisions other than switches, newest first; empty if there is no leader for a long time. */
+    /** Returns the audit log events other than switches, newest first. Empty if the wait for a leader times out. */
     public List<EventView> events() {
         AuditLogView log = queryLeader("/v1/log", AuditLogView.class);
         return log == null ? List.of() : log.events();
     }
 
-    /** The fleet as the leader sees it; null while there is no leader. */
+    /** Returns the leader's view of the fleet, or null if there is no leader. */
     public @Nullable StatusView status() {
         return query("/v1/status", StatusView.class);
     }
 
-    /** The status as one master knows it, leader or not; null while that master doesn't answer. */
+    /** Returns one master's local status, whether or not it is the leader, or null if it does not respond. */
     public @Nullable StatusView localStatus(HostPort admin) {
         try {
             return host.call(() -> get(admin, "/v1/status?local=true", StatusView.class));
@@ -237,7 +244,7 @@ public final class ArbiterApi {
                 lastError);
     }
 
-    /** Sends a manual act to the leader, without a hactl process of its own that would take the servers' time. */
+    /** Sends an admin command to the leader directly, because a hactl process would take CPU time from the servers. */
     public CommandResult command(AdminCommand command) throws IOException {
         CommandResult result = firstResponse(master -> post(master, command));
         if (result == null) {
@@ -249,7 +256,7 @@ public final class ArbiterApi {
     private @Nullable CommandResult post(HostPort master, AdminCommand command) throws IOException {
         HttpURLConnection connection = open(master, "/v1/commands");
         try {
-            // A master that joins copies the whole state first.
+            // Commands need a longer timeout: adding a master waits for it to copy the full state.
             connection.setReadTimeout(COMMAND_TIMEOUT_MILLIS);
             connection.setRequestMethod("POST");
             connection.setRequestProperty(AdminServer.COMMAND_HEADER, "1");
@@ -257,7 +264,7 @@ public final class ArbiterApi {
             try (OutputStream body = connection.getOutputStream()) {
                 json.writeValue(body, AdminCommandBinder.write(command));
             }
-            // A follower names the leader instead.
+            // A follower responds with the leader's address instead of 200.
             return connection.getResponseCode() != 200 ? null : read(connection, CommandResult.class);
         } finally {
             connection.disconnect();
@@ -283,7 +290,9 @@ public final class ArbiterApi {
         return firstResponse(master -> get(master, path, type));
     }
 
-    /** Asks until a leader answers. Returns null if the leader doesn't know the requested thing. */
+    /**
+     * Retries until a leader responds. Returns null if the resource does not exist or the wait for a leader times out.
+     */
     private <T> @Nullable T queryLeader(String path, Class<T> type) {
         long deadline = System.nanoTime() + LEADER_TIMEOUT.toNanos();
         while (true) {
@@ -299,9 +308,9 @@ public final class ArbiterApi {
     }
 
     /**
-     * A master's answer.
+     * A master's response.
      *
-     * @param content null if the requested thing doesn't exist
+     * @param content null if the resource does not exist
      */
     private record Response<T>(@Nullable T content) {}
 
@@ -319,7 +328,7 @@ public final class ArbiterApi {
                     return response;
                 }
             } catch (IOException e) {
-                // This master is down or busy: the next may answer, and whoever waits asks again.
+                // This master is down or busy, so try the next. Polling callers retry if all fail.
                 error = e;
             } catch (RuntimeException e) {
                 throw e;
@@ -336,7 +345,7 @@ public final class ArbiterApi {
         return response == null ? null : response.content();
     }
 
-    /** Asks one master. Returns null if that master can't answer the question. */
+    /** Queries one master. Returns null for any HTTP status other than 200 or 404. */
     private <T> @Nullable Response<T> fetch(HostPort master, String path, Class<T> type) throws IOException {
         HttpURLConnection connection = open(master, path);
         try {

@@ -4,10 +4,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A command that has ended: its exit code, and what it printed. */
+/** The exit code and output of a completed command. */
 public record CommandOutput(int exitCode, String out, String err) {
 
-    /** Runs a command to its end, with nothing to read on its standard input. */
+    /** Runs a command to completion with empty standard input. */
     public static CommandOutput run(ProcessBuilder command) throws IOException, InterruptedException {
         Path out = Files.createTempFile("out-", ".txt");
         Path err = Files.createTempFile("err-", ".txt");

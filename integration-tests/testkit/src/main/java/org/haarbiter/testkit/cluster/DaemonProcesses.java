@@ -16,7 +16,7 @@ final class DaemonProcesses {
     private final String prefix;
     private final TreeMap<String, ChildProcess> processes = new TreeMap<>();
 
-    /** A process and its directory in {@code workDir} are called {@code prefix + name}. */
+    /** Creates an empty set. Each process, and its directory in {@code workDir}, is named {@code prefix + name}. */
     DaemonProcesses(String program, Path workDir, String prefix) {
         this.program = program;
         this.workDir = workDir;

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 import picocli.CommandLine;
 
-/** Constants as commands write them. */
+/** Parses enum constants from their lower-case command-line names. */
 public final class EnumNames {
     private EnumNames() {}
 

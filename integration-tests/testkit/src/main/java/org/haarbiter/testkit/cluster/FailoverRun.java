@@ -14,45 +14,49 @@ import org.haarbiter.testkit.HistoryChecker;
 import org.haarbiter.testkit.WriteHistory;
 import org.haarbiter.testkit.WriteWorkload;
 
-/** One failover under load: a client writes all the time, the primary fails, and the client's history is checked. */
+/**
+ * One failover under load: a client writes continuously, a fault is injected into the primary, and the client's history
+ * is checked.
+ */
 public final class FailoverRun {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final int PRE_FAULT_SECONDS = 3;
     private static final int POST_FAULT_WRITES = 300;
 
-    /** The count of numbers that a run's clients may use. */
+    /** The size of the ID range reserved for the clients of one run. */
     public static final long IDS_PER_RUN = 1_000_000;
 
     private static final long SECOND_CLIENT_OFFSET = IDS_PER_RUN / 2;
 
-    /** The time by which the group's HA system has noticed that a server is back. Sentinel takes 10 to 18 s. */
+    /** The time allowed for the HA system to detect that a failed server is back. Sentinel takes 10 to 18 s. */
     private static final Duration REJOIN_TIME = Duration.ofSeconds(20);
 
     /** How the client finds the primary. */
     public enum Client {
-        /** The client knows the write name, and resolves it at each connect. */
+        /** The client resolves the primary's DNS name on each connect. */
         DNS,
         /** The client tries every member. */
         ANY,
-        /** The client asks the masters as it would ask Redis Sentinels, or asks real Sentinels if they keep the group. */
+        /** The client queries the masters over the Sentinel protocol, or real Sentinels if they manage the group. */
         SENTINEL;
 
-        /** The client's name, as commands write it. */
+        /** Returns the name used on the command line. */
         public String label() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
 
     /**
-     * The result of a failover. All times are in ms, counted from the fault unless said otherwise.
+     * The result of a failover. Times are in ms, measured from the fault unless stated otherwise.
      *
-     * @param outageMillis the time from the last acknowledged write before the fault to the first after it, on any server
-     * @param firstWriteMillis the first acknowledged write at the new primary
-     * @param system the HA system that kept the group available
-     * @param phases the durations of the phases, as the arbiter logged them
+     * @param outageMillis the time from the old primary's last acknowledged write to the new primary's first
+     * @param firstWriteMillis the time of the first write acknowledged by the new primary
+     * @param system the HA system that managed the group
+     * @param phases the phase durations that the arbiter logged
      * @param acknowledged the total number of acknowledged writes
-     * @param lost acknowledged writes that the new primary lacks
-     * @param twoWritersMillis for how long a former primary acknowledged writes beside a later primary, as clients can prove it
+     * @param lost the number of acknowledged writes that are missing on the final primary
+     * @param twoWritersMillis how long a former and a later primary both acknowledged writes, as proven by the client
+     * histories
      */
     public record Result(
             String engine,
@@ -71,14 +75,15 @@ public final class FailoverRun {
     private FailoverRun() {}
 
     /**
-     * The plan of one failover.
+     * The specification of one failover run.
      *
      * @param client how the client finds the primary
-     * @param dataClient how the client speaks with servers
-     * @param writesPerSecond 1 to 20 000
-     * @param firstId the client's first number; the run may use {@link #IDS_PER_RUN} numbers
-     * @param faultDuration how long the fault lasts. The client works until the failed server has been back for {@link #REJOIN_TIME}. With zero
-     *     the fault stays, and a cut ends with the run. During a lasting cut a second client runs beside the primary
+     * @param dataClient the database client
+     * @param writesPerSecond 1 to 20,000
+     * @param firstId the first ID to write; the run may use {@link #IDS_PER_RUN} IDs
+     * @param faultDuration how long the fault lasts. The client keeps writing for {@link #REJOIN_TIME} after the fault
+     * is healed, and during a partition a second client writes from the isolated primary's host. If zero, the fault is
+     * not healed, except that a partition is removed at the end of the run
      */
     public record Spec(
             Fault fault,
@@ -88,7 +93,7 @@ public final class FailoverRun {
             long firstId,
             Duration faultDuration) {}
 
-    /** Runs one failover with the engine's plain client and the test cluster's own arbiter. */
+    /** Runs one failover with the engine's default database client and the test cluster's arbiter. */
     public static Result run(TestCluster cluster, Fault fault, Client client, int writesPerSecond, long firstId)
             throws IOException {
         return run(
@@ -97,7 +102,10 @@ public final class FailoverRun {
                 new Spec(fault, client, cluster.servers().dataClient(), writesPerSecond, firstId, Duration.ZERO));
     }
 
-    /** Runs one failover; the group must be healthy. If the fault doesn't end, the failed server stays as the fault left it. */
+    /**
+     * Runs one failover; the group must be healthy. With a fault duration of zero, a killed or hung server is left in
+     * that state.
+     */
     public static Result run(TestCluster cluster, HaSystem system, Spec spec) throws IOException {
         DatabaseServer oldPrimary = system.awaitRecovered(TIMEOUT);
         WriteWorkload.Config config = WriteWorkload.Config.of(8, spec.writesPerSecond())
@@ -108,7 +116,7 @@ public final class FailoverRun {
         WriteWorkload workload = WriteWorkload.start(system.target(spec.client()), config);
         List<WriteWorkload> workloads = new ArrayList<>(List.of(workload));
         if (spec.fault() == Fault.PARTITION && !spec.faultDuration().isZero()) {
-            // A client on the primary's side of the cut.
+            // Add a client on the primary's side of the partition.
             workloads.add(WriteWorkload.start(
                     cluster.servers().anyMemberTarget(),
                     config.withFirstId(spec.firstId() + SECOND_CLIENT_OFFSET)

@@ -34,41 +34,47 @@ import org.haarbiter.common.transport.LinkSettings;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A fake member, as masters see it: heartbeats over real links, and a server that reaches its goal at once. It keeps its lease as
- * an agent does. It costs a thousandth of an agent, so one process can simulate thousands of members. Everything happens on the thread of
- * its links.
+ * A fake agent and server for scale tests. It sends heartbeats over real connections, tracks its lease like a real
+ * agent, and reaches each goal immediately. It uses about a thousandth of a real agent's resources, so one process can
+ * simulate thousands of members. All code runs on its {@link LinkLoop} thread.
  */
 public final class FakeAgent implements LinkClientListener {
-    /** The sites of the groups' first primaries, in turn. A quarter of them are in the north. */
+    /** The sites of the initial primaries, assigned to groups round-robin. A quarter of them are in site north. */
     private static final List<String> HOME_SITES =
             List.of("south", "west", "north", "south", "west", "south", "north", "west");
 
-    /** How many sites further each member is. No site has the primary and another member, so a group bears the loss of its primary's site. */
+    /**
+     * Each member's site, as an offset from the initial primary's. No replica shares that site, so the group survives
+     * losing it.
+     */
     private static final List<Integer> SITE_OFFSETS = List.of(0, 1, 2, 1);
 
     private static final String GTID_PREFIX = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-";
     private static final int SEND_TIME_SLOTS = 64;
 
-    /** What the members of one group share. */
+    /** State shared by the members of one group. */
     static final class GroupState {
         private final Set<HostPort> lostMembers = ConcurrentHashMap.newKeySet();
         private long transactions = 1_000_000;
 
-        /** The member that was opened last. */
+        /** The most recently promoted member. */
         @Nullable
         FakeAgent primary;
 
-        /** Completes with the next member that opens. */
+        /** Completes at the next promotion. */
         CompletableFuture<Promotion> nextPromotion = new CompletableFuture<>();
 
-        /** How often a primary's lease ran out before the next answer. Its peers would then have had to extend it. */
+        /**
+         * How often a primary's lease expired before the next heartbeat response. A real agent would have needed its
+         * peers to extend the lease.
+         */
         final AtomicInteger expiredLeases = new AtomicInteger();
 
-        /** How often a member opened while another that runs still had its lease. */
+        /** How often a member was promoted while the previous primary was still writable and held a valid lease. */
         final AtomicInteger leaseOverlaps = new AtomicInteger();
     }
 
-    /** A member has opened, at this time of {@link System#nanoTime}. */
+    /** A promotion: the new primary's address and the {@link System#nanoTime} at which it became writable. */
     public record Promotion(HostPort address, long nanos) {}
 
     private final GroupState groupState;
@@ -95,7 +101,7 @@ public final class FakeAgent implements LinkClientListener {
     private List<String> peers = List.of();
     private boolean dead;
 
-    /** The newest member report; null once more than its numeric fields have changed. */
+    /** The last report, reused while only the progress fields change. Null forces a new report to be built. */
     private @Nullable MemberReport lastReport;
 
     private int lostAtLastReport;
@@ -137,7 +143,7 @@ public final class FakeAgent implements LinkClientListener {
         return "g%04d".formatted(group);
     }
 
-    /** The site of a group's first primary. */
+    /** Returns the site of a group's initial primary. */
     public static String homeSite(int group) {
         return HOME_SITES.get(group % HOME_SITES.size());
     }
@@ -150,7 +156,7 @@ public final class FakeAgent implements LinkClientListener {
         return identity.site();
     }
 
-    /** Its agent starts, or starts again. */
+    /** Simulates an agent start or restart. */
     void start() {
         session = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
         respondedSequence = 0;
@@ -163,20 +169,20 @@ public final class FakeAgent implements LinkClientListener {
         links.forEach(LinkClient::start);
     }
 
-    /** Its agent stops in good order: the server goes on. */
+    /** Simulates a graceful agent shutdown. The server keeps running. */
     void stop() {
         links.forEach(LinkClient::close);
         links = List.of();
     }
 
-    /** Its host is gone for good. */
+    /** Simulates the permanent loss of the host. */
     void loseHost() {
         dead = true;
         groupState.lostMembers.add(identity.address());
         stop();
     }
 
-    /** The server's process ends, and its agent says so at once. */
+    /** Simulates a server crash, which the agent reports immediately. */
     void kill() {
         dead = true;
         writable = false;
@@ -185,7 +191,7 @@ public final class FakeAgent implements LinkClientListener {
         sendHeartbeat();
     }
 
-    /** A server that was killed starts again, fenced. */
+    /** Restarts a killed server, fenced. */
     void revive() {
         if (dead) {
             dead = false;
@@ -195,7 +201,7 @@ public final class FakeAgent implements LinkClientListener {
         }
     }
 
-    /** Sends the server's state to all masters. Each heartbeat shows new transactions, as in a working group. */
+    /** Sends a heartbeat to all masters. The position advances with each heartbeat, as in a group under write load. */
     void sendHeartbeat() {
         sendHeartbeat(links);
     }
@@ -277,7 +283,7 @@ public final class FakeAgent implements LinkClientListener {
         source = goal.source();
         requiredAcks = goalAcks;
         if (changed) {
-            // As an agent, which tells only the leader between two heartbeats.
+            // Like a real agent, send an unscheduled heartbeat only to the leader.
             sendHeartbeat(
                     links.stream().filter(link -> link.remote().equals(master)).toList());
         }
@@ -305,7 +311,7 @@ public final class FakeAgent implements LinkClientListener {
 
     @Override
     public void onConnected(HostPort remote) {
-        // It speaks at its own pace.
+        // No-op: the next scheduled heartbeat uses the new connection.
     }
 
     @Override
@@ -315,6 +321,6 @@ public final class FakeAgent implements LinkClientListener {
 
     @Override
     public void onDisconnected(HostPort remote, String reason) {
-        // The link connects again. What comes of it shows as a lapse, or as a switch.
+        // No-op: the link reconnects automatically. Any impact shows up as an expired lease or a failover.
     }
 }

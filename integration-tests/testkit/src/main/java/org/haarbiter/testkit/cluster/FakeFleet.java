@@ -19,17 +19,20 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.transport.LinkClient;
 import org.haarbiter.common.transport.LinkLoop;
 
-/** Thousands of members in this process, each with links of its own to every master. */
+/** Simulates thousands of members in this process, each with its own connection to every master. */
 public final class FakeFleet implements AutoCloseable {
     public static final int MEMBERS = 4;
 
     /** The number of groups that connect from one address. Masters accept 2,000 agents from one address. */
     private static final int GROUPS_PER_ADDRESS = 400;
 
-    /** Members send their heartbeats in turns, this far apart. A timer for each member would take the processors from the masters. */
+    /** The interval between heartbeat batches. One timer per member would take CPU time from the masters. */
     private static final int SLOT_MILLIS = 10;
 
-    /** Thousands of links would each warn of a master that a bench has stopped. Held here, since loggers are collected. */
+    /**
+     * Logs only errors, because thousands of links would each warn when a benchmark stops a master. The strong
+     * reference keeps the logger and its level from being garbage-collected.
+     */
     private static final Logger LINK_LOGGER = Logger.getLogger(LinkClient.class.getName());
 
     private final List<LinkLoop> loops = new ArrayList<>();
@@ -61,7 +64,7 @@ public final class FakeFleet implements AutoCloseable {
         return members.subList(group * MEMBERS, (group + 1) * MEMBERS);
     }
 
-    /** Starts all members within the time of one heartbeat, and returns at once. */
+    /** Starts all members in the background, staggered over one heartbeat interval. */
     public void start() {
         int slots = timing.heartbeatIntervalMillis() / SLOT_MILLIS;
         int membersPerAddress = MEMBERS * GROUPS_PER_ADDRESS;
@@ -74,7 +77,7 @@ public final class FakeFleet implements AutoCloseable {
                 var thread = loop(first / MEMBERS).executor();
                 long millis = (long) slot * SLOT_MILLIS;
                 var unusedStart = thread.schedule(() -> batch.forEach(FakeAgent::start), millis, TimeUnit.MILLISECONDS);
-                // Not at a fixed rate: heartbeats that are late would come in a burst.
+                // Not scheduled at a fixed rate, which would send delayed heartbeats in a burst.
                 var unusedHeartbeats =
                         thread.schedule(() -> sendHeartbeats(batch, thread), millis + 1, TimeUnit.MILLISECONDS);
             }
@@ -87,7 +90,7 @@ public final class FakeFleet implements AutoCloseable {
         batch.forEach(FakeAgent::sendHeartbeat);
     }
 
-    /** Does something to a group on its thread, and gives the member that opens next. */
+    /** Injects a fault on the group's thread and returns a future for the group's next promotion. */
     private CompletableFuture<FakeAgent.Promotion> injectFault(int group, Runnable fault) {
         CompletableFuture<FakeAgent.Promotion> promotion = new CompletableFuture<>();
         loop(group).executor().execute(() -> {
@@ -97,19 +100,22 @@ public final class FakeFleet implements AutoCloseable {
         return promotion;
     }
 
-    /** Kills a group's primary, and gives the member that opens next. */
+    /** Kills the group's primary and returns a future for the next promotion. */
     public CompletableFuture<FakeAgent.Promotion> kill(int group) {
         return injectFault(
                 group,
                 () -> Objects.requireNonNull(groupStates.get(group).primary).kill());
     }
 
-    /** The killed servers of a group start again. */
+    /** Restarts the group's killed servers. */
     public void revive(int group) {
         loop(group).executor().execute(() -> membersOf(group).forEach(FakeAgent::revive));
     }
 
-    /** The members in a site fall silent for good. Gives the member that opens next, for each group that began with its primary there. */
+    /**
+     * Simulates the permanent loss of a site. Returns a future for the next promotion of each group whose initial
+     * primary was in that site.
+     */
     public Map<Integer, CompletableFuture<FakeAgent.Promotion>> loseSite(String site) {
         Map<Integer, CompletableFuture<FakeAgent.Promotion>> promotions = new TreeMap<>();
         for (int group = 0; group < groupStates.size(); group++) {
@@ -126,7 +132,7 @@ public final class FakeFleet implements AutoCloseable {
         return promotions;
     }
 
-    /** Stops the agent of a member in good order, and starts it again after a pause. */
+    /** Stops a member's agent gracefully and restarts it after the pause. */
     public void restart(int group, int number, Duration pause) {
         FakeAgent member = membersOf(group).get(number - 1);
         loop(group).executor().execute(member::stop);

@@ -7,11 +7,11 @@ import org.haarbiter.testkit.DatabaseServer;
 public enum Fault {
     /** SIGKILL. */
     KILL,
-    /** SIGSTOP: connects still succeed, nothing is answered. */
+    /** SIGSTOP: TCP connects still succeed, but the server does not respond. */
     HANG,
-    /** The primary's host is cut off from everything. */
+    /** The primary's host is isolated from all other hosts. */
     PARTITION,
-    /** No fault: an operator moves the primary while it is well. */
+    /** Not a fault: an operator switches over from a healthy primary. */
     SWITCHOVER;
 
     /** Injects this fault into the primary. */
@@ -24,7 +24,7 @@ public enum Fault {
         }
     }
 
-    /** Ends this fault: the server is back, in whatever state its HA system left it. */
+    /** Heals this fault, and restarts the server if it is not running. Its role is left to the HA system. */
     void heal(TestCluster cluster, DatabaseServer server) throws IOException {
         switch (this) {
             case KILL -> {}
@@ -39,7 +39,7 @@ public enum Fault {
         }
     }
 
-    /** The fault's name, as commands write it. */
+    /** Returns the name used on the command line. */
     public String label() {
         return name().toLowerCase(java.util.Locale.ROOT);
     }

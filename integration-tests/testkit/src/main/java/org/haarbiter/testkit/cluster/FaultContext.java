@@ -9,7 +9,7 @@ import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.VirtualNetwork;
 
-/** A healthy test cluster and its parts at the start of a scenario. One thread. */
+/** A healthy test cluster, with its primary and leader as of the start of a fault scenario. Not thread-safe. */
 final class FaultContext {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -47,7 +47,7 @@ final class FaultContext {
         return cluster.awaitPrimary(TIMEOUT);
     }
 
-    /** All members but the primary. */
+    /** All members except the initial primary. */
     List<DatabaseServer> replicas() {
         List<DatabaseServer> replicas =
                 new ArrayList<>(cluster.servers().group().servers());
@@ -61,7 +61,7 @@ final class FaultContext {
         return replicas.get(random.nextInt(replicas.size()));
     }
 
-    /** The leading master's name. */
+    /** The name of the leader at the start of the scenario. */
     String leader() {
         return leader;
     }
@@ -86,7 +86,10 @@ final class FaultContext {
         return cluster.masters().names().stream().map(cluster.topology()::node).toList();
     }
 
-    /** The primary's host, and the host of its site's clients, which go on talking to the primary. */
+    /**
+     * The primary's host and the client host in its site, so that those clients can still reach the primary during a
+     * partition.
+     */
     List<VirtualNetwork.Node> primaryWithClients() {
         return List.of(
                 host(primary), cluster.topology().clientHost(cluster.servers().siteOf(primary)));
@@ -104,7 +107,7 @@ final class FaultContext {
         return side;
     }
 
-    /** Every host that has to do with the group and isn't on the given side. */
+    /** All hosts in the three sites, except those on the given side. */
     List<VirtualNetwork.Node> hostsExcept(List<VirtualNetwork.Node> side) {
         List<VirtualNetwork.Node> others = new ArrayList<>();
         for (String site : List.of("north", "south", "west")) {
@@ -124,12 +127,12 @@ final class FaultContext {
         return sealedReplicas >= replicas - requiredAcks + 1;
     }
 
-    /** Lets the fault last. */
+    /** Sleeps for the given time, typically while a fault is active. */
     static void sleep(long millis) {
         sleepUntil(System.nanoTime() + millis * 1_000_000L);
     }
 
-    /** Lets the fault last until a moment of {@link System#nanoTime}. */
+    /** Sleeps until the given {@link System#nanoTime} deadline. */
     static void sleepUntil(long deadline) {
         while (System.nanoTime() - deadline < 0) {
             LockSupport.parkNanos(deadline - System.nanoTime());

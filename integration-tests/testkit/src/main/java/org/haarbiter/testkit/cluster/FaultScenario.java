@@ -8,16 +8,17 @@ import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
 
 /**
- * A fault, told as data. Whatever the fault is, the clients' histories must be faultless, and the group must be healthy afterwards.
+ * A declarative fault scenario. In every scenario, the client histories must show no violations and the group must
+ * recover.
  *
- * @param name the scenario's name, as commands write it
+ * @param name the name used on the command line
  * @param runByDefault true if the scenario runs when no scenario is selected by name
  * @param engines the engines to which the scenario applies
- * @param hidesReplica true if a replica that acknowledged writes may be out of reach while another is promoted. Then a write that
- *     only this replica had may be lost, unless the group is lossless
- * @param seconds how long the fault lasts; 0 if it is over as soon as it is done
+ * @param hidesReplica true if a replica that acknowledged writes may be unreachable while another is promoted. Writes
+ * that only this replica received may then be lost, unless the group is lossless
+ * @param seconds the duration of the fault; 0 if it is undone immediately after injection
  * @param setup prepares the test cluster for the fault
- * @param expectation what the arbiter must do about the fault
+ * @param expectation the expected reaction of the arbiter
  * @param description a human-readable description
  */
 public record FaultScenario(
@@ -34,17 +35,17 @@ public record FaultScenario(
     public static final Set<Engine> SINGLE_SERVER_ENGINES =
             Set.copyOf(EnumSet.complementOf(EnumSet.of(Engine.ELASTICSEARCH)));
 
-    /** Copies the engines. */
+    /** Makes an immutable copy of {@code engines}. */
     public FaultScenario {
         engines = Set.copyOf(engines);
     }
 
-    /** A scenario for all engines whose members are single servers. There are no scenarios for clusters yet. */
+    /** Creates a scenario for all single-server engines. There are no scenarios for Elasticsearch yet. */
     static FaultScenario of(String name, int seconds, Setup setup, Expectation expectation, String description) {
         return new FaultScenario(name, true, SINGLE_SERVER_ENGINES, false, seconds, setup, expectation, description);
     }
 
-    /** A scenario that needs no preparation. */
+    /** Creates a scenario that needs no setup. */
     static FaultScenario of(
             String name, int seconds, Injection injection, Expectation expectation, String description) {
         return of(name, seconds, (cluster, random) -> new Fixture(injection, () -> {}), expectation, description);
@@ -60,23 +61,24 @@ public record FaultScenario(
         return new FaultScenario(name, runByDefault, supported, hidesReplica, seconds, setup, expectation, description);
     }
 
-    /** A copy of this scenario that may hide a replica; see {@link #hidesReplica}. */
+    /** A copy of this scenario with {@link #hidesReplica} set. */
     FaultScenario hidingReplica() {
         return new FaultScenario(name, runByDefault, engines, true, seconds, setup, expectation, description);
     }
 
     /** The expected effect on the group's epoch. */
     enum Expected {
-        /** A new epoch: another primary, or the same one again after it was lost. */
+        /** A new epoch: another member is promoted, or the failed primary is promoted again. */
         SWITCH,
         /** No new epoch. */
         NO_SWITCH,
         /**
-         * No new epoch as long as the fault lasts. An agent that comes back after its lease fences its server until a leader confirms it.
-         * The agent ends a server that can't be fenced in time, as may happen on a busy machine.
+         * No new epoch while the fault lasts. One may follow: an agent that resumes after its lease has expired fences
+         * its server until a leader confirms it, and kills the server if fencing times out, which can happen on an
+         * overloaded host.
          */
         NO_SWITCH_DURING_FAULT,
-        /** Either outcome is allowed: it depends on chance, or on the machine's figures. */
+        /** Either outcome is allowed, because it depends on chance or on the speed of the machine. */
         EITHER
     }
 
@@ -85,21 +87,21 @@ public record FaultScenario(
         Undo inject(FaultContext context) throws IOException, DataClient.Failure;
     }
 
-    /** Ends a fault, or takes a preparation back. */
+    /** Reverts a fault or a setup step. */
     interface Undo {
         void undo() throws IOException;
     }
 
-    /** Prepares a healthy test cluster for the fault, before clients start. It is healthy again afterwards. */
+    /** Prepares a healthy test cluster for the fault before the clients start. Must leave the cluster healthy. */
     interface Setup {
         Fixture prepare(TestCluster cluster, Random random) throws IOException;
     }
 
     /**
-     * A test cluster that is ready.
+     * The result of a scenario's setup.
      *
-     * @param injection the fault
-     * @param teardown takes the preparation back, when there are no clients any more
+     * @param injection injects the fault
+     * @param teardown reverts the setup after the clients have stopped
      */
     record Fixture(Injection injection, Undo teardown) {}
 

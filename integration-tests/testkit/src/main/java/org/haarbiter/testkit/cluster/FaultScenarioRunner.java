@@ -30,29 +30,30 @@ import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One scenario, run once on a healthy test cluster with clients in both sites, and checked against their history. Afterwards the
- * test cluster is healthy again, unless the result reports otherwise. One thread.
+ * Runs one scenario on a healthy test cluster with clients in both sites, and checks the client histories. Leaves the
+ * cluster healthy unless the result reports a violation. Not thread-safe.
  */
 public final class FaultScenarioRunner {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Duration GRACE_PERIOD = Duration.ofSeconds(30);
-    /** The lag of a replica on a busy machine. */
+    /** The replication lag tolerated on an overloaded host. */
     private static final long LAG_MILLIS = 500;
 
     private static final long POLL_NANOS = 100_000_000;
 
     /**
-     * The result of a round. Times are in ms.
+     * The result of one run. Times are in ms.
      *
-     * @param violations the violations, as sentences; empty if everything held
-     * @param outageMillis the longest time without any acknowledged write from the fault on
-     * @param maxClientOutageMillis the outage of the client that was worst off
-     * @param recoveryMillis the time from the end of the fault until the group was whole again; negative if it isn't whole
-     * @param writes what became of the writes
-     * @param reads what the reads found
+     * @param violations the violation messages; empty if all checks passed
+     * @param outageMillis the longest interval after fault injection without any acknowledged write
+     * @param maxClientOutageMillis the longest outage of any single client
+     * @param recoveryMillis the time from the end of the fault until the group recovered; negative if it did not
+     * recover
+     * @param writes the write statistics
+     * @param reads the read statistics
      * @param roles the primary and the leader before the fault
-     * @param switchSummary what the arbiter did
-     * @param notes further remarks
+     * @param switchSummary the switches that the arbiter performed
+     * @param notes diagnostic notes
      */
     public record Result(
             TestClusterSpec.Engine engine,
@@ -72,21 +73,22 @@ public final class FaultScenarioRunner {
         }
 
         /**
-         * What became of the writes.
+         * The write statistics of a run.
          *
-         * @param acknowledged the acknowledged writes of all clients
-         * @param lost the acknowledged writes that are missing on the last primary
+         * @param acknowledged the number of acknowledged writes of all clients
+         * @param lost the number of acknowledged writes that are missing on the final primary
          * @param lostMillis see {@link HistoryChecker.CheckResult#lostMillis}
-         * @param twoWritersMillis for how long a former primary went on acknowledging, as clients can prove it
+         * @param twoWritersMillis the duration of split brain that clients observed: how long a former primary kept
+         * acknowledging writes
          */
         record Writes(int acknowledged, int lost, double lostMillis, double twoWritersMillis) {}
 
         /**
-         * What the reads found.
+         * The read statistics of a run.
          *
-         * @param stale the stale reads, which found less than had been seen before
-         * @param total the reads of all clients
-         * @param maxStalenessMillis the age of the stalest read
+         * @param stale the number of reads that missed a write that had already been acknowledged or read
+         * @param total the number of reads of all clients
+         * @param maxStalenessMillis the maximum staleness of any read
          */
         record Reads(int stale, int total, double maxStalenessMillis) {}
 
@@ -154,8 +156,8 @@ public final class FaultScenarioRunner {
     /**
      * Runs the scenario once.
      *
-     * @param random picks what the scenario leaves to chance
-     * @param firstId the clients' first number; they take {@link SiteClients#IDS_PER_RUN} numbers
+     * @param random the source of the scenario's random choices
+     * @param firstId the first of the {@link SiteClients#IDS_PER_RUN} write IDs that the clients may use
      */
     public static Result run(TestCluster cluster, FaultScenario scenario, Random random, long firstId)
             throws IOException {
@@ -206,9 +208,9 @@ public final class FaultScenarioRunner {
     }
 
     /**
-     * Starts servers that have ended, as a service manager does, and rebuilds members that are kept away for data that only they have.
-     * On a busy machine a member never catches up while the clients go on, so they are stopped after a while. Returns true if the
-     * clients still work.
+     * Waits until the group has recovered, restarting exited servers as a service manager would and rebuilding diverged
+     * members. Stops the clients after a grace period, because on an overloaded host a member never catches up under
+     * load. Returns true if the clients are still running.
      */
     private boolean recover(long healedNanos) throws IOException {
         boolean clientsRunning = true;
@@ -293,7 +295,10 @@ public final class FaultScenarioRunner {
                 notes);
     }
 
-    /** Checks that all masters and agents run. Only a scenario stops one of them, and that scenario has started it again. */
+    /**
+     * Checks that all masters and agents are running. A scenario restarts every process that it stops, so any exit is a
+     * violation.
+     */
     private void checkProcessesAlive() {
         for (String master : cluster.masters().names()) {
             if (!cluster.master(master).isAlive()) {
@@ -339,9 +344,9 @@ public final class FaultScenarioRunner {
     }
 
     /**
-     * Checks the lost writes. A server that acknowledges before a replica has the write may lose the writes of its last moments. These
-     * moments last only while it has a lease and the others cannot reach it. A client that waits for a replica loses nothing that a
-     * reachable replica has.
+     * Checks for lost writes. With asynchronous replication, a primary may lose the writes that it acknowledged while
+     * it was partitioned and still held its lease. A client that waits for a replica must not lose any write that a
+     * reachable replica received.
      */
     private void checkLostWrites(HistoryChecker.CheckResult checkResult) {
         boolean lossless = cluster.spec().engine().isSql();
@@ -370,8 +375,8 @@ public final class FaultScenarioRunner {
     }
 
     /**
-     * Checks the stale reads. A former primary that the others can't reach answers reads until its lease is over. If it answers for
-     * longer, it isn't fenced.
+     * Checks for stale reads. A partitioned former primary serves reads until its lease expires; reads that are much
+     * staler mean that it was not fenced.
      */
     private void checkStaleReads(HistoryChecker.CheckResult checkResult) {
         long maxStaleMillis = 2L * timing().leaseMillis();
@@ -388,7 +393,10 @@ public final class FaultScenarioRunner {
                         maxStaleMillis)));
     }
 
-    /** The numbers of this round that the last primary holds. Also reports any other member that doesn't hold the same data. */
+    /**
+     * Returns the write IDs of this run that are stored on the final primary. Records a violation for each member whose
+     * data differs.
+     */
     private Set<Long> storedIds() {
         Set<Long> ids = new HashSet<>();
         try {
@@ -430,7 +438,7 @@ public final class FaultScenarioRunner {
                         .collect(Collectors.joining(", "));
     }
 
-    /** Copies logs and settings of a round to a directory, with all that is known of it. */
+    /** Saves the logs, the configuration files and a report of a run to a directory. */
     public static Path saveLogs(TestCluster cluster, Result result, Path directory) throws IOException {
         WorkDirectories.saveLogs(cluster.spec().workDir(), directory);
         StringBuilder text = new StringBuilder();

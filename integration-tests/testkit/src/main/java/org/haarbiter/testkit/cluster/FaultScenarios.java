@@ -126,8 +126,8 @@ public final class FaultScenarios {
                                 List<VirtualNetwork.Node> side = s.primarySiteWithLeader();
                                 return partition(s, side, s.hostsExcept(side));
                             },
-                            // Without a proof it waits; a primary that had to be killed is opened again under a new
-                            // epoch.
+                            // With too few reachable replicas to prove it lossless, the failover waits. A primary that
+                            // had to be killed is promoted again in a new epoch.
                             s -> s.canPromote(replicasInOtherSites(s)) ? SWITCH : EITHER,
                             "the servers and clients of the primary's site, with the leader, are partitioned from the others")
                     .hidingReplica(),
@@ -266,7 +266,7 @@ public final class FaultScenarios {
 
     private FaultScenarios() {}
 
-    /** The scenario of that name. */
+    /** Returns the scenario with the given name. */
     public static FaultScenario named(String name) {
         return ALL.stream()
                 .filter(s -> s.name().equals(name))
@@ -276,8 +276,8 @@ public final class FaultScenarios {
     }
 
     /**
-     * A scenario in which the wall clock of the primary's agent jumps. No jump causes a switch: leases and heartbeat timeouts are counted on the
-     * monotonic clock.
+     * A scenario in which the wall clock of the primary's agent jumps. This must not cause a switch, because leases and
+     * heartbeat timeouts use the monotonic clock.
      */
     private static FaultScenario agentClockJump(String name, long jumpSeconds, String description) {
         return FaultScenario.of(
@@ -298,8 +298,8 @@ public final class FaultScenarios {
     }
 
     /**
-     * A scenario in which the leader's wall clock jumps. Each master gets a clock, since the leader after all restarts isn't known in
-     * advance.
+     * A scenario in which the leader's wall clock jumps. Every master is restarted with a fake clock, because any of
+     * them may then become the leader.
      */
     private static FaultScenario leaderClockJump(String name, long jumpSeconds, String description) {
         return FaultScenario.of(
@@ -339,7 +339,7 @@ public final class FaultScenarios {
         return disk::freeSpace;
     }
 
-    /** A scenario of a fault on the primary's disk. A replica gets a disk of its own, and is then made primary. */
+    /** A scenario with a fault on the primary's disk. The setup moves a replica to a loopback disk and promotes it. */
     private static FaultScenario primaryDiskFault(
             String name, DiskFault fault, FaultScenario.Expectation expectation, String description) {
         return FaultScenario.of(
@@ -368,8 +368,8 @@ public final class FaultScenarios {
     }
 
     /**
-     * Changes a server's disk while the server is down. The agent is down too: it has a file open on the disk, and its own view of the
-     * mounts.
+     * Changes a server's disk while the server is stopped. The agent is stopped too, because it holds a file open on
+     * the disk and has its own view of the mounts.
      */
     private static LoopbackDisk whileDown(TestCluster cluster, DatabaseServer server, DiskChange change)
             throws IOException {
@@ -383,7 +383,10 @@ public final class FaultScenarios {
         return disk;
     }
 
-    /** Waits until the group is whole, after a pause in which a process that was just restarted can be missed. */
+    /**
+     * Waits until the group has recovered. Sleeps first, so that the masters have time to detect a process that was
+     * just restarted.
+     */
     private static void awaitRecovered(TestCluster cluster) {
         FaultContext.sleep(DETECTION_MILLIS);
         cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), TIMEOUT);
@@ -430,8 +433,8 @@ public final class FaultScenarios {
     }
 
     /**
-     * Prepares a kill of the primary while a replica copies from it. The copy takes some seconds, since the primary is told to slow it
-     * down.
+     * Prepares to kill the primary during a replica's full resync. {@code rdb-key-save-delay} stretches the resync to
+     * several seconds.
      */
     private static FaultScenario.Fixture prepareKillDuringResync(TestCluster cluster, Random random)
             throws IOException {
@@ -463,8 +466,8 @@ public final class FaultScenarios {
     }
 
     /**
-     * Prepares a restart of the primary from an old snapshot. A replica keeps the last copy that it was given. A primary that never was
-     * a replica has nothing on disk without this step.
+     * Prepares to restart the primary from an old snapshot. The snapshot is saved explicitly, because a primary that
+     * was never a replica has no RDB file from an earlier full resync.
      */
     private static FaultScenario.Fixture prepareOldSnapshot(TestCluster cluster, Random random) throws IOException {
         RedisServer primary = (RedisServer) new FaultContext(cluster, random).primary();

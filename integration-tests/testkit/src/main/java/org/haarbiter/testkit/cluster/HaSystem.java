@@ -6,24 +6,27 @@ import java.util.SortedMap;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.WriteWorkload;
 
-/** The system that keeps a test cluster's group available: this arbiter, or another system that it is compared with. One thread. */
+/**
+ * The HA system that manages a test cluster's group: the arbiter, or another system that it is compared with. Not
+ * thread-safe.
+ */
 public interface HaSystem {
 
-    /** The HA system's name in tables. */
+    /** The name of the HA system in result tables. */
     String label();
 
-    /** Waits until all members are there and one of them is primary; returns the primary. */
+    /** Waits until all members have joined and one of them is the primary; returns the primary. */
     DatabaseServer awaitRecovered(Duration timeout) throws IOException;
 
-    /** Waits until a switch is over, as seen by a client that asks for the primary; returns the primary. */
+    /** Waits until a switch has completed and clients can discover the primary; returns the primary. */
     DatabaseServer awaitSettled(Duration timeout) throws IOException;
 
-    /** The target at which the given kind of client looks for the primary. */
+    /** The target through which the given kind of client discovers the primary. */
     WriteWorkload.Target target(FailoverRun.Client client);
 
-    /** Asks for a planned switch; returns at once. */
+    /** Requests a switchover. Does not wait for it. */
     void switchOver() throws IOException;
 
-    /** How long each part of the last switch took, in ms, where that is on record. */
+    /** The duration of each phase of the last switch, in ms; empty if the system does not record phases. */
     SortedMap<String, Double> phases();
 }

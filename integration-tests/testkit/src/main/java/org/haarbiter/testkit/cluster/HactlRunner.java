@@ -8,18 +8,18 @@ import java.util.List;
 public final class HactlRunner {
     private HactlRunner() {}
 
-    /** Runs hactl and lets its output through; returns its exit code. */
+    /** Runs hactl with inherited standard streams, and returns its exit code. */
     public static int run(TestCluster cluster, String... arguments) throws IOException, InterruptedException {
         return processBuilder(cluster, arguments).inheritIO().start().waitFor();
     }
 
-    /** Runs hactl and keeps its output. */
+    /** Runs hactl and captures its output. */
     public static CommandOutput capture(TestCluster cluster, String... arguments)
             throws IOException, InterruptedException {
         return CommandOutput.run(processBuilder(cluster, arguments));
     }
 
-    /** Runs hactl like {@link #capture}, as an operator whom hactl finds behind a sudo. */
+    /** Like {@link #capture}, but with {@code SUDO_USER} set to the given operator. */
     public static CommandOutput captureAs(String operator, TestCluster cluster, String... arguments)
             throws IOException, InterruptedException {
         ProcessBuilder command = processBuilder(cluster, arguments);

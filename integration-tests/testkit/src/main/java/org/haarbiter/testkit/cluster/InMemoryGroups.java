@@ -19,14 +19,15 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
 
 /**
- * Many groups beside a test cluster's own, more than this machine could run database servers for: real agents with real links to
- * the test cluster's masters, and servers in memory. Each has its primary in the north and two replicas in the south.
+ * Additional groups for a test cluster, more than this machine could run database servers for. The agents and their
+ * connections to the masters are real; the servers are in-memory fakes. Each group has its primary in the north site
+ * and two replicas in the south site.
  */
 final class InMemoryGroups implements AutoCloseable {
     private static final int MEMBERS = 3;
     private static final int MIN_THREADS = 16;
 
-    /** One group. */
+    /** One in-memory group. */
     record Shard(String name, List<MemoryServer> servers, List<AgentNode> agents) {
         MemoryServer primary() {
             return servers.get(0);
@@ -39,7 +40,7 @@ final class InMemoryGroups implements AutoCloseable {
 
     private final List<Shard> shards = new ArrayList<>();
 
-    /** Starts the shards; they aren't adopted yet. */
+    /** Starts the shards. Does not wait for the masters to adopt them. */
     InMemoryGroups(TestCluster cluster, int count, Timing timing) throws IOException {
         for (int i = 1; i <= count; i++) {
             String name = "shard-%03d".formatted(i);
@@ -77,7 +78,7 @@ final class InMemoryGroups implements AutoCloseable {
         return List.copyOf(shards);
     }
 
-    /** Simulates the loss of the north: its servers and its agents fall silent for good. */
+    /** Simulates the permanent loss of the north site, including its servers and agents. */
     void loseNorthSite() throws InterruptedException, ExecutionException {
         runInParallel(shards, shard -> {
             shard.primary().setPartitioned(true);
@@ -87,7 +88,7 @@ final class InMemoryGroups implements AutoCloseable {
         });
     }
 
-    /** Runs the work on one thread for each shard, and returns the results in the shards' order. */
+    /** Runs the task with one thread per shard, and returns the results in shard order. */
     static <T> List<T> runInParallel(List<Shard> shards, ShardTask<T> task)
             throws InterruptedException, ExecutionException {
         ExecutorService executor = Executors.newFixedThreadPool(Math.max(MIN_THREADS, shards.size()));
@@ -104,7 +105,7 @@ final class InMemoryGroups implements AutoCloseable {
         }
     }
 
-    /** Work on one shard. */
+    /** A task that runs against one shard. */
     interface ShardTask<T> {
         T run(Shard shard) throws InterruptedException;
     }

@@ -31,16 +31,19 @@ import org.haarbiter.testkit.DnsQuery;
 import org.haarbiter.testkit.Host;
 import picocli.CommandLine.Option;
 
-/** Real masters with their own DNS, and a {@link FakeFleet} on real links. For one thread. */
+/**
+ * Real masters with embedded DNS servers, and a {@link FakeFleet} that connects to them over the network. Not
+ * thread-safe.
+ */
 public final class LargeFleet implements AutoCloseable {
     public static final Duration TIMEOUT = Duration.ofMinutes(3);
 
-    /** A master takes 10,000 agents, and this process has a socket for each of them at each master. */
+    /** A master accepts up to 10,000 agents, and this process needs one socket per agent and master. */
     public static final int MAX_GROUPS = 2_500;
 
     private static final long POLL_MILLIS = 5;
 
-    /** The options of every bench with such a fleet. */
+    /** The command-line options shared by all benchmarks that use a large fleet. */
     public static final class Options {
         @Option(
                 names = "--profile",
@@ -68,10 +71,10 @@ public final class LargeFleet implements AutoCloseable {
     }
 
     /**
-     * A group's outage, in ms from the fault.
+     * A group's outage, in ms since the fault.
      *
-     * @param writableMillis until another member took writes
-     * @param dnsMillis until the DNS led to that member as well
+     * @param writableMillis the time until another member was writable
+     * @param dnsMillis the time until DNS also resolved to that member
      */
     public record Outage(double writableMillis, double dnsMillis) {}
 
@@ -84,14 +87,14 @@ public final class LargeFleet implements AutoCloseable {
     private final Map<Integer, ChildProcess> processes = new TreeMap<>();
     private final String settings;
 
-    /** Starts the masters, and returns once one of them leads. The members don't start yet. */
+    /** Starts the masters and waits for a leader. Does not start the members. */
     public LargeFleet(int groups, int masterCount, Options options) throws IOException, InterruptedException {
         this.groups = groups;
 
         this.workDir = WorkDirectories.createTemporary("ha-arbiter-fleet-");
         this.timing = SettingsReader.file(Files.writeString(workDir.resolve("timing.yaml"), options.settings()))
                 .read(root -> Timing.read(root.section("timing")));
-        // Small fleets are to have a snapshot too.
+        // Lower the snapshot interval so that small fleets also produce a snapshot.
         this.settings = options.settings() + "snapshot-every-entries: " + Math.min(1_000, Math.max(10, groups)) + "\n";
         this.masters = new LoopbackMasters(workDir, masterCount);
         this.api = new ArbiterApi(masters.addresses(LoopbackMasters.ADMIN_PORT), Host.local());
@@ -102,13 +105,15 @@ public final class LargeFleet implements AutoCloseable {
         await("a master leads", () -> api.status() != null);
     }
 
-    /** Starts all members at once, and gives the seconds until every group is adopted, well, and named in the DNS. */
+    /**
+     * Starts all members at once, and returns the seconds until every group is adopted, healthy and published in DNS.
+     */
     public double start() throws IOException, InterruptedException {
         long startNanos = System.nanoTime();
         members.start();
         awaitHealthy();
         double seconds = (System.nanoTime() - startNanos) / 1e9;
-        // The first question loads the client's classes, which mustn't count as an outage.
+        // Warm up the DNS client, so that class loading does not count as outage time.
         resolvePrimary(0);
         return seconds;
     }
@@ -121,7 +126,7 @@ public final class LargeFleet implements AutoCloseable {
                         == groups);
     }
 
-    /** The number of groups of which the leader says so; -1 while no leader answers. */
+    /** The number of groups in the leader's status that match the condition; -1 if no leader responds. */
     public long countGroups(Predicate<GroupSummary> condition) {
         StatusView status = api.status();
         return status == null ? -1 : status.groups().stream().filter(condition).count();
@@ -156,7 +161,7 @@ public final class LargeFleet implements AutoCloseable {
         return LoopbackMasters.host(number) + ":" + LoopbackMasters.RAFT_PORT;
     }
 
-    /** Starts a master. One that runs is stopped in good order first. */
+    /** Starts a master, after stopping it gracefully if it is running. */
     public void restart(int number, String extraSettings) throws IOException {
         stop(number);
         processes.put(number, masters.start(number, settings + extraSettings));
@@ -170,7 +175,7 @@ public final class LargeFleet implements AutoCloseable {
         }
     }
 
-    /** Gives an act, and again while no master leads. */
+    /** Waits for a leader and submits the command. Throws if the command is rejected. */
     public void command(AdminCommand command) throws IOException, InterruptedException {
         await("a master leads", () -> leader() != 0);
         CommandResult result = api.command(command);
@@ -179,7 +184,7 @@ public final class LargeFleet implements AutoCloseable {
         }
     }
 
-    /** The number of the master that leads; 0 while none does. */
+    /** The number of the master that is the leader; 0 if there is no leader. */
     int leader() {
         for (int number : processes.keySet()) {
             if (respondsOk(number, "/leader")) {
@@ -196,17 +201,17 @@ public final class LargeFleet implements AutoCloseable {
         await("m" + number + " leads", () -> leader() == number);
     }
 
-    /** True if the master answers with 200. */
+    /** True if the master responds with HTTP 200. */
     public boolean respondsOk(int number, String path) {
         try {
             return get(number, path, "identity") != null;
         } catch (IOException e) {
-            // It is starting or says no, and whoever waits asks again.
+            // The master is still starting or returned an error status; polling callers retry.
             return false;
         }
     }
 
-    /** A metric without labels; NaN if the master lacks it. */
+    /** The value of a metric without labels; NaN if the master does not export it. */
     public double metric(int number, String name) throws IOException {
         return new String(get(number, "/metrics", "identity"), StandardCharsets.UTF_8)
                 .lines()
@@ -216,7 +221,7 @@ public final class LargeFleet implements AutoCloseable {
                 .orElse(Double.NaN);
     }
 
-    /** An answer of a master's API as it comes over the wire. */
+    /** The raw response body of a GET request to a master's admin API, without decompression. */
     public byte[] get(int number, String path, String encoding) throws IOException {
         HttpURLConnection connection = (HttpURLConnection)
                 URI.create("http://" + adminAddress(number) + path).toURL().openConnection();
@@ -228,7 +233,7 @@ public final class LargeFleet implements AutoCloseable {
         }
     }
 
-    /** The size of m1's newest snapshot, in bytes. */
+    /** The size of m1's largest snapshot file, in bytes. */
     public long snapshotBytes() throws IOException {
         try (Stream<Path> files = Files.walk(workDir.resolve("m1"))) {
             return files.filter(
@@ -239,7 +244,7 @@ public final class LargeFleet implements AutoCloseable {
         }
     }
 
-    /** Kills a group's primary, and waits until a client would write again. */
+    /** Kills a group's primary, and waits until the new primary is writable and published in DNS. */
     public Outage kill(int group) throws IOException, InterruptedException {
         long startNanos = System.nanoTime();
         return Objects.requireNonNull(awaitOutages(Map.of(group, members.kill(group)), ignored -> startNanos)
@@ -247,9 +252,9 @@ public final class LargeFleet implements AutoCloseable {
     }
 
     /**
-     * Waits until each of the groups has opened, and m1's DNS server leads to its new primary.
+     * Waits until each group has a new writable primary to which m1's DNS server resolves.
      *
-     * @param faultNanos the time of a group's fault; asked only once the group has opened
+     * @param faultNanos returns the time of a group's fault; called only after that group's promotion
      */
     public Map<Integer, Outage> awaitOutages(
             Map<Integer, CompletableFuture<FakeAgent.Promotion>> promotions, IntToLongFunction faultNanos)
@@ -286,7 +291,7 @@ public final class LargeFleet implements AutoCloseable {
         masters.close();
     }
 
-    /** Where m1's DNS server sends a group's writers. */
+    /** Resolves a group's write name on m1's DNS server. */
     private static List<String> resolvePrimary(int group) throws IOException {
         return DnsQuery.query(
                 new HostPort(LoopbackMasters.host(1), LoopbackMasters.DNS_PORT),

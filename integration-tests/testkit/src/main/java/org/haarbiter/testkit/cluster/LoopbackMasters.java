@@ -12,7 +12,10 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 
-/** Masters as processes, each on a loopback address of its own. They answer for their zone themselves, and m1 is read back. */
+/**
+ * Master processes, each on its own loopback address. They use the embedded DNS server, and verify published records
+ * against m1.
+ */
 public final class LoopbackMasters implements AutoCloseable {
     public static final String CLUSTER = "members";
     public static final int RAFT_PORT = 17_101;
@@ -24,14 +27,14 @@ public final class LoopbackMasters implements AutoCloseable {
     /** The sites of m1, m2 and m3. */
     public static final List<String> SITES = List.of("south", "west", "north");
 
-    /** By number, the masters whose admin port is at another host than their other ports. */
+    /** Overrides the host of a master's admin listener, by master number. */
     public final Map<Integer, String> adminHosts = new TreeMap<>();
 
     private final Path workDir;
     private final int count;
     private final List<ChildProcess> processes = new ArrayList<>();
 
-    /** Starts no master yet. */
+    /** Does not start any master. */
     public LoopbackMasters(Path workDir, int count) {
         this.workDir = workDir;
         this.count = count;
@@ -48,9 +51,9 @@ public final class LoopbackMasters implements AutoCloseable {
     }
 
     /**
-     * Starts a master. A number beyond the count is that of a master that is to be added.
+     * Starts a master. A number greater than {@code count} denotes a master that is to join the arbiter cluster.
      *
-     * @param extraSettings further lines of its settings
+     * @param extraSettings additional lines for its configuration file
      */
     public ChildProcess start(int number, String extraSettings) throws IOException {
         Path directory = Files.createDirectories(workDir.resolve("m" + number));
@@ -81,7 +84,8 @@ public final class LoopbackMasters implements AutoCloseable {
         ChildProcess process = new ChildProcess(
                 "m" + number,
                 Host.local(),
-                // At their usual priority they would starve the members, and everything else on a small machine.
+                // At their default priority, the masters would starve the members and all other processes on a small
+                // machine.
                 List.of("env", "HA_ARBITER_NICENESS=0", Checkout.launcher("ha-master"), "--config", file.toString()),
                 directory.resolve("log"));
         processes.add(process);

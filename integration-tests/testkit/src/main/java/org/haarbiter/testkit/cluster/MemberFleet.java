@@ -31,32 +31,43 @@ import org.haarbiter.testkit.VirtualNetwork;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The member data path as a user runs it. An arbiter keeps two groups of MySQL servers for the members, and a group of Redis servers
- * for each of two centres. It also keeps a group of two Elasticsearch clusters. RocketMQ stands between them; the service and the
- * feed of the copies run too. Everything is on this machine. One thread.
+ * A complete deployment of the member service on this machine. The arbiter manages two MySQL groups with the member
+ * data, a Redis group in each of two data centres, and a group of two Elasticsearch clusters. A consumer feeds these
+ * derived stores from RocketMQ. Not thread-safe.
  */
 public final class MemberFleet implements AutoCloseable {
     /** The number of servers in each group. */
     static final int SERVERS = 3;
 
-    /** The second MySQL group. It has the other half of the shards, and never gets a fault: half of the bindings need both groups. */
+    /**
+     * The second MySQL group. It holds the other half of the shards, so half of the bindings involve both groups. No
+     * faults are injected into it.
+     */
     static final String SECOND_GROUP = "members-b";
 
     /** The group of search clusters. */
     public static final String SEARCH = "search";
 
-    /** A search cluster that the arbiter doesn't keep. It serves callers that must not hurt the other callers. */
+    /**
+     * A search cluster that the arbiter does not manage. It serves callers whose load must be isolated from the other
+     * callers.
+     */
     public static final String MARKET = "market";
 
-    /** The copies that stand beside the members' servers. */
+    /** The derived stores that are deployed in addition to the MySQL servers. */
     public enum Stores {
-        /** No copies, and no second group: bare clients of the only group should see the same outage as the service. */
+        /**
+         * No derived stores and no second group, so that direct database clients should see the same outage as the
+         * service.
+         */
         NONE,
-        /** A cache in each centre, one search cluster without agents, and the stream that feeds them. */
+        /** A cache in each data centre, one search cluster without agents, and the stream that feeds them. */
         ONE_CLUSTER,
-        /** A cache in each centre, two search clusters that the arbiter keeps, and the stream that feeds them. */
+        /**
+         * A cache in each data centre, two search clusters that the arbiter manages, and the stream that feeds them.
+         */
         DEFAULTS,
-        /** The usual copies, and {@link #MARKET} as well. */
+        /** The default stores, plus the {@link #MARKET} cluster. */
         WITH_MARKET
     }
 
@@ -66,17 +77,20 @@ public final class MemberFleet implements AutoCloseable {
     private static final String INDEX = "members-1";
     private static final String ALIAS = "members";
     private static final int CLUSTERS = 2;
-    /** The programs' Java options. In a program that runs for a minute, the optimising compiler would cost more than it saves. */
+    /**
+     * The JVM options of the {@code member} processes. They run for about a minute, too briefly for the optimising
+     * compiler to pay off.
+     */
     private static final String JAVA_OPTIONS = "HA_ARBITER_JAVA_OPTIONS=-XX:TieredStopAtLevel=1";
 
     private static final int WARM_UP_SECONDS = 8;
 
-    /** Searches a second that {@link #MARKET} may ask for. */
+    /** The rate limit of the {@link #MARKET} caller, in searches per second. */
     public static final int MARKET_RATE = 5;
 
     /**
-     * Bindings a second. At rest the 40 processes take one processor. With 30 bindings a second, two processors were so busy that a
-     * request took seconds.
+     * The default load, in bindings per second. When idle, the 40 processes already use one CPU; at 30 bindings per
+     * second, two CPUs were saturated and requests took seconds.
      */
     public static final int RATE = Math.min(100, 5 * Runtime.getRuntime().availableProcessors());
 
@@ -94,11 +108,11 @@ public final class MemberFleet implements AutoCloseable {
     private @Nullable ElasticsearchCluster market;
 
     /**
-     * Starts the whole fleet in an empty directory, and waits until each group is whole and the service takes requests.
+     * Starts the fleet in an empty directory, and waits until every group is healthy and the service accepts requests.
      *
-     * @param layout the layout. If each server has a host of its own, so do the servers of the caches and the clusters. The service,
-     *     the stream and the clients run on a host that is never cut off
-     * @param progress is told of each part that is up
+     * @param layout the host layout. If each database server has its own host, so do the cache and search servers. The
+     * service, the stream and the clients run on a host that is never partitioned
+     * @param progress receives a message as each component comes up
      */
     public MemberFleet(Path workDir, TestClusterSpec.Layout layout, Stores stores, Consumer<String> progress)
             throws IOException, SQLException, InterruptedException {
@@ -140,7 +154,7 @@ public final class MemberFleet implements AutoCloseable {
                 .toList();
     }
 
-    /** Lets a server of this site take the members' writes. */
+    /** Switches the main group over to a server in the given site, and waits for it to recover. */
     public void movePrimaryTo(String site) throws IOException {
         DatabaseServer target = cluster.servers().group().servers().stream()
                 .filter(server -> cluster.servers().siteOf(server).equals(site))
@@ -153,7 +167,7 @@ public final class MemberFleet implements AutoCloseable {
         cluster.recover(TIMEOUT);
     }
 
-    /** Cuts a whole site off from everything else. Only in the layout of sites. */
+    /** Partitions a site from all other hosts. Only in the multi-site layout. */
     public void cutSite(String site) throws IOException {
         List<VirtualNetwork.Node> lost = cluster.topology().siteHosts(site);
         hosts(site).forEach(host -> lost.add(cluster.topology().node(host)));
@@ -173,7 +187,7 @@ public final class MemberFleet implements AutoCloseable {
     private void start(Consumer<String> progress) throws IOException, SQLException, InterruptedException {
         List<? extends DatabaseServer> secondGroup = List.of();
         if (stores != Stores.NONE) {
-            // What takes longest to start comes first: whatever runs already takes processor time from it.
+            // Start the slowest component first, before other processes compete with it for CPU time.
             clusters = cluster.servers().startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);
             progress.accept("the search clusters run");
             RocketMq rocketMq =
@@ -222,7 +236,7 @@ public final class MemberFleet implements AutoCloseable {
 
     /** Warms the service up, for callers that measure latencies. */
     public void warmUp() throws IOException {
-        // Java compiles what is used: the first seconds' answers would say more of that than of the servers.
+        // During the first seconds, latencies reflect JIT compilation rather than the servers.
         CommandOutput output =
                 runLoad(WARM_UP_SECONDS, workDir.resolve("warm-up").toString());
         if (output.exitCode() != 0) {
@@ -248,7 +262,7 @@ public final class MemberFleet implements AutoCloseable {
         writeCredentials("member-credentials.yaml", "member", PASSWORD);
         writeCredentials("cache-credentials.yaml", TestAccount.APPLICATION.user(), TestAccount.APPLICATION.password());
         int port = primary.address().port();
-        // Without copies this is a bench, which measures what a read costs the primary.
+        // Without derived stores, no read name is configured: benchmarks measure the cost of reads on the primary.
         Files.writeString(
                 settings,
                 stores == Stores.NONE
@@ -323,8 +337,9 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     /**
-     * Starts one more service, without copies; it ends with the returned process. The service treats each shard as a group with a pool
-     * of its own, as in a fleet, though one server is behind them all. The schemas are {@code member_SHARDS_NUMBER_0}.
+     * Starts an additional service instance without derived stores; the caller must close the returned process. Each
+     * shard is configured as a separate group with its own connection pool, as in a large fleet, although all map to
+     * the same server. The schemas are named {@code member_SHARDS_NUMBER_0}.
      */
     public ChildProcess startService(int shards, int port) throws IOException, InterruptedException {
         String listen = "127.0.0.1:" + port;
@@ -383,39 +398,39 @@ public final class MemberFleet implements AutoCloseable {
                 .until(() -> Files.exists(log) && Files.readString(log).contains(line));
     }
 
-    /** The arbiter and the members' servers. */
+    /** The underlying test cluster, with the arbiter and the MySQL servers. */
     public TestCluster cluster() {
         return cluster;
     }
 
-    /** The URL at which the service takes requests. */
+    /** The base URL of the service. */
     public String url() {
         return "http://" + SERVICE_ADDRESS;
     }
 
-    /** The service's settings. */
+    /** The service's configuration file. */
     public Path settings() {
         return settings;
     }
 
-    /** The server that takes the members' writes. */
+    /** The primary of the main MySQL group. */
     public SqlServer primary() throws IOException {
         return cluster.awaitSteady(TIMEOUT);
     }
 
-    /** The server that takes the writes of a centre's cache. */
+    /** The primary of a data centre's cache group. */
     public DatabaseServer cachePrimary(String centre) {
         return primaryOf(
                 "cache-" + centre,
                 Objects.requireNonNull(caches.get(centre), centre).servers());
     }
 
-    /** The search cluster that the service asks. */
+    /** The primary search cluster, which the service queries. */
     public ElasticsearchCluster searchPrimary() {
         return primaryOf(SEARCH, clusters);
     }
 
-    /** Starts a search cluster again, as systemd or an operator would. */
+    /** Waits for a search cluster to exit and restarts it, as systemd or an operator would. */
     public void restartCluster(String cluster) throws IOException {
         for (ElasticsearchCluster item : clusters) {
             if (item.name().equals(cluster)) {
@@ -430,7 +445,7 @@ public final class MemberFleet implements AutoCloseable {
         return Objects.requireNonNull(brokers, "a fleet without derived stores has no stream");
     }
 
-    /** Runs a command of the program to its end. */
+    /** Runs a {@code member} command and waits for it to exit. */
     public CommandOutput runCommand(String... arguments) throws IOException, InterruptedException {
         return run(settings, arguments);
     }
@@ -443,8 +458,9 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     /**
-     * Waits until a running load has written the given number of lines into its new ledger. A fault timed by the clock could come
-     * before the load's first request: on a busy machine the load needs ten seconds to start.
+     * Waits until the load generator has written the given number of lines to its new ledger. A fault injected after a
+     * fixed delay could precede the first request, because the load generator needs ten seconds to start on an
+     * overloaded host.
      */
     public static void awaitLedger(String ledger, int lines, Future<?> load) throws IOException {
         Path file = Path.of(ledger);
@@ -460,17 +476,17 @@ public final class MemberFleet implements AutoCloseable {
         }
     }
 
-    /** Runs clients against the service for the given number of seconds. Any thread. */
+    /** Runs the load generator against the service for the given number of seconds. Thread-safe. */
     public CommandOutput runLoad(int seconds, String ledger) {
         return runLoad(url(), RATE, 2, seconds, ledger);
     }
 
     /**
-     * Runs clients against the service at the given URL. Any thread.
+     * Runs the load generator against the service at the given URL. Thread-safe.
      *
-     * @param rate bindings a second
-     * @param reads the members that are read for each binding
-     * @param extra further options of {@code member load}
+     * @param rate bindings per second
+     * @param reads the number of member reads per binding
+     * @param extra additional options for {@code member load}
      */
     public CommandOutput runLoad(String url, int rate, int reads, int seconds, String ledger, String... extra) {
         List<String> arguments = new ArrayList<>(List.of("load", "--url", url, "--ledger", ledger));

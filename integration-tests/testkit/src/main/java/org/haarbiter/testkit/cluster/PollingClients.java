@@ -12,7 +12,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.haarbiter.common.model.HostPort;
 
-/** Simulated operators who query a group each second, alternately as the console and as {@code hactl watch} do. Each waits for its answers. */
+/**
+ * Simulated operators that poll the admin API once per second, half of them like the console and half like {@code hactl
+ * watch}. Each client sends its requests synchronously.
+ */
 public final class PollingClients implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 5_000;
     private static final List<String> HACTL_PATHS = List.of("/v1/status");
@@ -21,7 +24,7 @@ public final class PollingClients implements AutoCloseable {
     private final AtomicLong responses = new AtomicLong();
     private final AtomicLong failures = new AtomicLong();
 
-    /** Starts the watchers one after the other within the first second, each at a master of its own. */
+    /** Starts the clients, staggered over the first second and assigned to the masters round-robin. */
     public PollingClients(List<HostPort> masters, String group, int count) {
         this.executor = Executors.newScheduledThreadPool(count);
         List<String> consolePaths = List.of(
@@ -54,12 +57,14 @@ public final class PollingClients implements AutoCloseable {
         }
     }
 
-    /** How many questions were answered. */
+    /** The number of successful responses. */
     public long responses() {
         return responses.get();
     }
 
-    /** True if questions were answered, and nine in ten at least. Otherwise a bench would measure fewer watchers than it says. */
+    /**
+     * True if more than 90% of the requests succeeded. Otherwise a benchmark would measure less load than it reports.
+     */
     public boolean mostlySucceeded() {
         return responses.get() > 9 * failures.get();
     }

@@ -4,27 +4,28 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** The figures that the kernel has about a process. */
+/** Reads process statistics from {@code /proc}. */
 public final class ProcessStats {
-    /** The unit in which the kernel reports processor time to programs, whatever its own unit is. */
+    /** The kernel reports CPU time in clock ticks of 10 ms (USER_HZ is 100), regardless of its internal tick rate. */
     private static final double TICK_SECONDS = 0.01;
 
     private ProcessStats() {}
 
-    /** The processor time that a process has used since its start. */
+    /** The CPU time that a process has used since it started. */
     public static double cpuSeconds(long pid) throws IOException {
         String stat = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
-        // The name in brackets may hold blanks; after it come state, ..., utime (12th), stime (13th).
+        // The command name in parentheses may contain spaces. Counted from after it, utime is field 12 and stime field
+        // 13.
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) * TICK_SECONDS;
     }
 
-    /** The memory that a process has in RAM now. */
+    /** The current resident set size of a process. */
     public static long residentMegabytes(long pid) throws IOException {
         return status(pid, "VmRSS:") / 1024;
     }
 
-    /** The most memory that a process has had in RAM. */
+    /** The peak resident set size of a process. */
     public static long peakResidentMegabytes(long pid) throws IOException {
         return status(pid, "VmHWM:") / 1024;
     }

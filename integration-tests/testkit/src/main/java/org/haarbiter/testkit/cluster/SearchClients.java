@@ -11,7 +11,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 
-/** Clients that look for members by platform, all by the same name, however slow the answers are. */
+/** Clients that search for members by platform under one caller name, at a fixed rate regardless of response time. */
 public final class SearchClients implements AutoCloseable {
     private static final int OK = 200;
     private static final int TOO_MANY_REQUESTS = 429;
@@ -25,7 +25,7 @@ public final class SearchClients implements AutoCloseable {
     /**
      * Starts the searches.
      *
-     * @param rate searches a second
+     * @param rate searches per second
      */
     public SearchClients(String url, String caller, int rate) {
         this.caller = caller;
@@ -46,7 +46,7 @@ public final class SearchClients implements AutoCloseable {
                 });
     }
 
-    /** The outcome of the searches, as a readable sentence. */
+    /** A human-readable count of the searches by outcome. */
     public String summary() {
         return "searches of '" + caller + "': "
                 + outcomes.toString().replaceAll("[{}]", "").replace("=", " ");

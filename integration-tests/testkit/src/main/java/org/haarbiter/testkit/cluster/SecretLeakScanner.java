@@ -14,11 +14,11 @@ import java.util.stream.Stream;
 import org.haarbiter.testkit.TestAccount;
 
 /**
- * Finds passwords that masters, agents or hactl have printed. When a test cluster stops, it searches all logs and audit logs, whatever was
- * tried in it. Every answer of hactl is searched too. {@link #main} searches the reports of a whole test run.
+ * Detects passwords in the output of masters, agents and hactl. All logs and audit logs are scanned whenever a test
+ * cluster stops, as is all captured hactl output. {@link #main} scans the reports of a whole test run.
  */
 public final class SecretLeakScanner {
-    /** The pattern of a password in the files from which credentials are read. */
+    /** Matches a password in a credentials file. */
     private static final Pattern PASSWORD = Pattern.compile("(?m)^\\s*password:\\s*(\\S{6,})\\s*$");
 
     private static final Pattern LOG_FILE = Pattern.compile("log(\\.\\d+)?|.*\\.jsonl(\\.\\d+)?");
@@ -40,7 +40,7 @@ public final class SecretLeakScanner {
         System.exit(leaks.isEmpty() ? 0 : 1);
     }
 
-    /** The passwords that every server of the testkit knows. */
+    /** The passwords of the test accounts, which exist on every testkit server. */
     static SortedSet<String> testPasswords() {
         TreeSet<String> secrets = new TreeSet<>();
         for (TestAccount account : TestAccount.values()) {
@@ -89,7 +89,7 @@ public final class SecretLeakScanner {
     }
 
     private static List<String> findLeaks(String source, byte[] content, SortedSet<String> secrets) {
-        // Whatever the encoding, each byte is one character of this one.
+        // ISO 8859-1 maps every byte to one character, so content in any encoding can be decoded.
         String text = new String(content, StandardCharsets.ISO_8859_1);
         List<String> leaks = new ArrayList<>();
         for (String secret : secrets) {

@@ -17,7 +17,7 @@ import org.haarbiter.testkit.WriteWorkload;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Three Redis Sentinels over a test cluster's servers, whose own arbiter was ended before. */
+/** Three Redis Sentinels that manage a test cluster's servers. The cluster's arbiter must have been stopped first. */
 public final class SentinelSystem implements HaSystem, AutoCloseable {
     private static final int SENTINELS = 3;
     private static final int FIRST_PORT = 17_801;
@@ -32,18 +32,19 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
         this.downAfterMillis = downAfterMillis;
     }
 
-    /** Stops the test cluster's arbiter, and leaves its servers as Sentinel's users have them. */
+    /** Stops the test cluster's arbiter, and reconfigures its servers for Sentinel. */
     public static void replaceArbiter(TestCluster cluster) throws IOException {
         cluster.stopArbiter();
         configureForSentinel(cluster.servers().group().servers());
     }
 
-    /** Configures servers as Sentinel's users have them. */
+    /** Configures the servers as in a typical Sentinel deployment. */
     public static void configureForSentinel(List<? extends DatabaseServer> servers) throws IOException {
         for (DatabaseServer server : servers) {
             RedisServer redis = (RedisServer) server;
             redis.configSet("min-replicas-to-write", "0");
-            // Sentinel has each server keep its role in its file; until its first switch they would come back fenced.
+            // Persist the current role. Sentinel rewrites the config file only at its first failover; until then, a
+            // restarted server would come up fenced.
             try (Jedis root = redis.connect(TestAccount.ROOT)) {
                 root.configRewrite();
             }
@@ -51,10 +52,10 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
     }
 
     /**
-     * Starts the Sentinels and waits until they know all servers and each other.
+     * Starts the Sentinels and waits until they have discovered all servers and each other.
      *
      * @param primary the current primary
-     * @param downAfterMillis the silence after which the Sentinels count a server as down, in ms
+     * @param downAfterMillis the Sentinels' {@code down-after-milliseconds}
      */
     public static SentinelSystem start(TestCluster cluster, DatabaseServer primary, int downAfterMillis)
             throws IOException {
@@ -101,7 +102,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
         return cluster.servers().group().serverAt(primary.orElseThrow());
     }
 
-    /** The primary that all Sentinels name, if that server calls itself a primary. */
+    /** The primary that all Sentinels agree on, if that server also reports {@code role:master}. */
     private Optional<HostPort> agreedPrimary() {
         List<HostPort> primaries = sentinels.stream()
                 .map(SentinelSystem::reportedPrimary)
@@ -114,7 +115,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
         try (Jedis root = server.connect(TestAccount.ROOT)) {
             return root.info("replication").contains("role:master") ? Optional.of(primaries.get(0)) : Optional.empty();
         } catch (JedisException e) {
-            // It is the one that failed.
+            // The Sentinels still report the failed primary.
             return Optional.empty();
         }
     }

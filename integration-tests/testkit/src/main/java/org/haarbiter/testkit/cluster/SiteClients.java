@@ -14,11 +14,11 @@ import org.haarbiter.testkit.WriteHistory.Acknowledgement;
 import org.haarbiter.testkit.WriteWorkload;
 
 /**
- * The clients in each site that has clients. One writes to any member that takes the write, and one reads by the primary's name. If
- * commits don't wait for replicas, a second writer waits for them itself.
+ * The clients of a fault scenario. Each client site has a writer that writes to any writable member, and a reader that
+ * resolves the write name in DNS. For Redis, whose replication is asynchronous, a second writer uses {@code WAIT}.
  */
 public final class SiteClients implements AutoCloseable {
-    /** The count of numbers that a round's clients may use. */
+    /** The number of write IDs reserved for the clients of one run. */
     public static final long IDS_PER_RUN = 20_000_000;
 
     private static final int CONNECTIONS = 4;
@@ -30,7 +30,7 @@ public final class SiteClients implements AutoCloseable {
     private static final String WAIT_SUFFIX = ", waiting for a replica";
     private static final int POST_FAULT_WRITES = 50;
 
-    /** A client that writes. Its name is its {@code site} and, if the site has several writers, its way of writing. */
+    /** A writing client. Its name is its site, with a suffix if it waits for a replica. */
     private record WriteClient(String name, Writer writer, WriteWorkload workload) {}
 
     private final List<WriteClient> writeClients = new ArrayList<>();
@@ -38,7 +38,7 @@ public final class SiteClients implements AutoCloseable {
 
     private SiteClients() {}
 
-    /** Starts the clients, all with numbers from {@code first} on. */
+    /** Starts the clients, which use write IDs from {@code firstId} upwards. */
     static SiteClients start(TestCluster cluster, long firstId) {
         SiteClients clients = new SiteClients();
         List<DataClient> dataClients = new ArrayList<>();
@@ -83,13 +83,13 @@ public final class SiteClients implements AutoCloseable {
         return writeClients.stream().map(WriteClient::writer).toList();
     }
 
-    /** Whether the client of that number counted a write as done only when replicas had it. */
+    /** Whether the write with this ID came from a client that waits for a replica's acknowledgement. */
     boolean waitedForReplica(long id) {
         return writeClients.stream()
                 .anyMatch(w -> w.name().endsWith(WAIT_SUFFIX) && w.writer().owns(id));
     }
 
-    /** Waits until each writer has worked for a while. */
+    /** Waits until each writer has had its initial writes acknowledged. */
     void awaitStarted(Duration timeout) {
         int writes = PRE_FAULT_SECONDS * WRITES_PER_SECOND * TestTopology.CLIENT_SITES.size() / writeClients.size();
         workloads().forEach(workload -> workload.awaitAcknowledged(writes, timeout));
@@ -121,12 +121,12 @@ public final class SiteClients implements AutoCloseable {
                 .toList();
     }
 
-    /** The longest time from the fault on in which nobody's write was acknowledged. */
+    /** The longest interval after the fault in which no client had a write acknowledged. */
     double outageMillis(long faultNanos) {
         return maxGapMillis(new WriteHistory(acks()), faultNanos);
     }
 
-    /** The longest outage of any single client from the fault on. */
+    /** The longest outage of any single client after the fault. */
     double maxClientOutageMillis(long faultNanos) {
         return workloads().stream()
                 .mapToDouble(workload -> maxGapMillis(workload.history(), faultNanos))
@@ -147,7 +147,7 @@ public final class SiteClients implements AutoCloseable {
         return writeClients.stream().map(WriteClient::workload).toList();
     }
 
-    /** The failures that the clients met, for the evidence. */
+    /** The errors that the clients encountered, for diagnostics. */
     List<String> failures() {
         List<String> failures = new ArrayList<>();
         writeClients.forEach(w -> w.workload()
@@ -157,7 +157,7 @@ public final class SiteClients implements AutoCloseable {
         return failures;
     }
 
-    /** Stops the clients; their histories stay. */
+    /** Stops the clients. Their histories remain available. */
     @Override
     public void close() {
         Collection<ReadWorkload> readers = readClients.values();

@@ -23,18 +23,19 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
-/** A scenario in which a whole site is lost, with the masters' leader and the primaries of many groups in it. */
+/** A scenario that fails an entire site, which hosts the leader and the primaries of many groups. */
 public final class SiteLossScenario {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long POLL_NANOS = 5_000_000;
     private static final int WRITE_TIMEOUT_MILLIS = 200;
 
     /**
-     * The outcome of the scenario, in ms from the loss.
+     * The outcome of the scenario. Times are in ms since the site loss.
      *
-     * @param writeMillis when each group acknowledged a write again, in the order of the shards
-     * @param dnsMillis when DNS showed the last of the new primaries
-     * @param messages the new leader's messages about its doubts, and about groups that wait for their turn
+     * @param writeMillis the time until each group acknowledged a write again, in shard order
+     * @param dnsMillis the time until all new primaries were published in DNS
+     * @param messages the new leader's messages about a suspected mass failure, queued switches and leadership
+     * transfers
      */
     public record Outcome(List<Double> writeMillis, double dnsMillis, List<String> messages) {}
 
@@ -45,7 +46,7 @@ public final class SiteLossScenario {
      *
      * @param groups 1 to 250
      * @param workDir the directory for all files
-     * @param masterSettings further lines of the masters' settings; may be empty
+     * @param masterSettings additional lines for the masters' configuration; may be empty
      */
     public static Outcome run(int groups, Path workDir, String profile, String masterSettings)
             throws IOException, SQLException, InterruptedException, ExecutionException {
@@ -81,8 +82,8 @@ public final class SiteLossScenario {
     }
 
     /**
-     * Switches a group back to its first member if it has failed over meanwhile. Many agents that start at once can fall silent for a
-     * while.
+     * Switches a group back to its first member if it has failed over during startup. Agents can miss heartbeats when
+     * many start at once.
      */
     private static void failBack(TestCluster cluster, String group) throws IOException {
         GroupView view = cluster.api().group(group);
@@ -129,7 +130,7 @@ public final class SiteLossScenario {
         return new Outcome(writeMillis.get(), dnsMillis, messages);
     }
 
-    /** Starts a client for each shard, which writes to any replica that takes the write. */
+    /** Starts one client per shard, which retries the replicas until one accepts a write. */
     private static Future<List<Double>> startWriters(InMemoryGroups shards, long lossNanos) {
         FutureTask<List<Double>> task = new FutureTask<>(() -> InMemoryGroups.runInParallel(shards.all(), shard -> {
             while (millisSince(lossNanos) < TIMEOUT.toMillis()) {
@@ -174,7 +175,10 @@ public final class SiteLossScenario {
         return (System.nanoTime() - nanos) / 1e6;
     }
 
-    /** Hundreds of clients that asked every 5 ms would take the processors from those whom they wait for. */
+    /**
+     * Scales the poll interval with the number of shards: hundreds of clients polling every 5 ms would starve the
+     * masters and agents of CPU.
+     */
     private static long pollNanos(InMemoryGroups shards) {
         return Math.max(POLL_NANOS, shards.all().size() * 400_000L);
     }

@@ -6,18 +6,20 @@ import java.util.List;
 /**
  * The specification of a test cluster.
  *
- * @param engine the kind of servers
+ * @param engine the database engine
  * @param members the number of servers in the group; 2 to 9
- * @param workDir the directory for all files; it is created
+ * @param workDir the directory for all files; created if missing
  * @param layout which processes share a host
  * @param masters 1, 3 or 5
- * @param profile the timing profile's name
- * @param durability the durability, as the masters' settings name it
- * @param masterSettings further lines of the masters' settings, each with its line end; may be empty
- * @param nodes if members are clusters, the number of nodes in the first cluster, 1 to 3. The second has one fewer, at least one
- * @param extraHosts further hosts, named like the servers of groups that are added later; only in the layouts that have hosts
- * @param embeddedDns true if the masters answer for the zone themselves, and the DNS server copies it from them. Otherwise the DNS server
- *     takes their updates
+ * @param profile the name of the timing profile
+ * @param durability the value of the masters' durability setting
+ * @param masterSettings additional lines for the masters' configuration, each ending in a newline; may be empty
+ * @param nodes the number of nodes in the first Elasticsearch cluster, 1 to 3. The second has one fewer, but at least
+ * one
+ * @param extraHosts additional hosts, named after the servers of groups that are added later; not used in the
+ * one-machine layout
+ * @param embeddedDns true if the masters serve the zone and BIND is their secondary; false if they send dynamic updates
+ * to BIND
  */
 public record TestClusterSpec(
         Engine engine,
@@ -38,12 +40,13 @@ public record TestClusterSpec(
     public static final int LONG_LEASE_MILLIS = 10_000;
 
     /**
-     * The timing for tests that count switches, fail a specific primary, or allow no failed write. A busy machine holds everything up
-     * for a second now and then, and for longer where Java starts twice.
+     * The timing for tests that count switches, fail a specific primary, or allow no failed write. The long lease
+     * tolerates an overloaded host, which occasionally stalls all processes for a second, and for longer while several
+     * JVMs start.
      */
     public static final String LONG_LEASE_PROFILE = "normal, lease-millis: " + LONG_LEASE_MILLIS;
 
-    /** The engines there are real servers for. */
+    /** The engines for which the testkit can run real servers. */
     public enum Engine {
         /** MySQL 8.4 or newer. */
         MYSQL,
@@ -59,18 +62,20 @@ public record TestClusterSpec(
             return this != REDIS;
         }
 
-        /** True if this engine's servers speak SQL. */
+        /** True for MySQL and MariaDB. */
         public boolean isSql() {
             return this == MYSQL || this == MARIADB;
         }
 
-        /** The engine's name, as settings and commands write it. */
+        /** The engine's name in configuration files and on the command line. */
         public String label() {
             return name().toLowerCase(java.util.Locale.ROOT);
         }
     }
 
-    /** Which processes share a host. All but the first are network namespaces, which need root. */
+    /**
+     * Which processes share a host. All layouts except {@link #ONE_MACHINE} use network namespaces, which require root.
+     */
     public enum Layout {
         /** Everything is on this machine. */
         ONE_MACHINE,
@@ -84,7 +89,10 @@ public record TestClusterSpec(
         SITES
     }
 
-    /** Creates a plan in which the first cluster, if members are clusters, has three nodes, so that one node may be lost. */
+    /**
+     * Creates a specification with three nodes in the first Elasticsearch cluster, if any, so that it tolerates the
+     * loss of one node.
+     */
     public TestClusterSpec(
             Engine engine,
             int members,
@@ -108,7 +116,7 @@ public record TestClusterSpec(
                 List.of());
     }
 
-    /** Creates a plan with each database server on a host of its own, or with everything on this machine. */
+    /** Creates a specification with the separate-hosts or the one-machine layout. */
     public TestClusterSpec(
             Engine engine,
             int members,
@@ -130,10 +138,10 @@ public record TestClusterSpec(
     }
 
     /**
-     * The default plan: a primary and three replicas, three masters, the fast profile; lossless, or bounded if the engine can't be
-     * lossless. With clusters there are two members and the normal profile. A dozen Java processes on one machine don't always answer
-     * within the fast profile's times. Nor does a cluster whose node has just come back always stop its writes within the usual time for
-     * draining.
+     * The default specification: a primary, three replicas, three masters and the fast profile. Durability is lossless
+     * if the engine supports it, otherwise bounded. Elasticsearch gets two members and the normal profile, because a
+     * dozen JVMs on one machine can exceed the fast profile's timeouts. It also gets a longer drain timeout, because a
+     * cluster can be slow to block writes just after a node has rejoined.
      */
     public static TestClusterSpec of(Engine engine, Path workDir, boolean separateHosts) {
         return new TestClusterSpec(
@@ -147,7 +155,7 @@ public record TestClusterSpec(
                 engine == Engine.ELASTICSEARCH ? "drain-timeout-millis: 60000\n" : "");
     }
 
-    /** A copy of this plan with another number of servers; 2 to 9. */
+    /** A copy of this specification with the given number of servers; 2 to 9. */
     public TestClusterSpec withMembers(int count) {
         if (count < 2 || count > 9) {
             throw new IllegalArgumentException("members: " + count + " (must be 2 to 9)");
@@ -166,7 +174,7 @@ public record TestClusterSpec(
                 extraHosts);
     }
 
-    /** A copy of this plan with further hosts. */
+    /** A copy of this specification with the given extra hosts. */
     public TestClusterSpec withExtraHosts(List<String> names) {
         return new TestClusterSpec(
                 engine,
@@ -182,7 +190,7 @@ public record TestClusterSpec(
                 List.copyOf(names));
     }
 
-    /** A copy of this plan with another timing profile. */
+    /** A copy of this specification with the given timing profile. */
     public TestClusterSpec withProfile(String name) {
         return new TestClusterSpec(
                 engine,
@@ -198,7 +206,7 @@ public record TestClusterSpec(
                 extraHosts);
     }
 
-    /** A copy of this plan with another number of nodes in the first cluster; 1 to 3. */
+    /** A copy of this specification with the given number of nodes in the first Elasticsearch cluster; 1 to 3. */
     public TestClusterSpec withNodes(int count) {
         if (count < 1 || count > DEFAULT_NODES) {
             throw new IllegalArgumentException("nodes: " + count + " (must be 1 to " + DEFAULT_NODES + ")");
@@ -217,7 +225,7 @@ public record TestClusterSpec(
                 extraHosts);
     }
 
-    /** A copy of this plan in which the masters answer for the zone themselves. */
+    /** A copy of this specification that uses the masters' embedded DNS servers. */
     public TestClusterSpec withEmbeddedDns() {
         return new TestClusterSpec(
                 engine,

@@ -77,7 +77,10 @@ public final class TestDns {
                 """.formatted(server.address(), server.address(), keyFile.toAbsolutePath());
     }
 
-    /** Queries from the loopback network, which tests and masters use, count as near the south. The secondary gets the default answers. */
+    /**
+     * Clients on the loopback network, which tests and masters use, are in region {@code near} and prefer the south
+     * site. The secondary gets the default answers.
+     */
     private String embeddedConfig(int master) throws IOException {
         HostPort secondary = server.address();
         Path regions = Files.writeString(

@@ -7,11 +7,11 @@ import java.nio.file.StandardCopyOption;
 import java.util.List;
 import org.haarbiter.testkit.ServerBinaries;
 
-/** The wall clock of one process, which can be set; its monotonic clock stays the machine's. */
+/** An adjustable wall clock for one process, based on libfaketime. The monotonic clock is not affected. */
 final class WallClock {
     private final Path file;
 
-    /** Creates a clock that shows the right time at first. */
+    /** Creates a clock with an initial offset of zero. */
     WallClock(Path file) throws IOException {
         this.file = file.toAbsolutePath();
         set(0);
@@ -24,13 +24,13 @@ final class WallClock {
                 "FAKETIME_TIMESTAMP_FILE=" + file,
                 "FAKETIME_NO_CACHE=1",
                 "FAKETIME_DONT_FAKE_MONOTONIC=1",
-                // With this on, waits with a time limit end early on newer C libraries.
+                // With this workaround enabled, timed waits return early on newer C libraries.
                 "FAKETIME_FORCE_MONOTONIC_FIX=0");
     }
 
-    /** Sets the clock the given number of seconds ahead of the right time; a negative number sets it back. */
+    /** Sets the clock's offset from real time, in seconds; a negative offset sets the clock back. */
     void set(long seconds) throws IOException {
-        // Moved there: the process reads it at any time.
+        // Replace the file atomically, because the process may read it at any time.
         Path tempFile = file.resolveSibling(file.getFileName() + ".new");
         Files.writeString(tempFile, (seconds < 0 ? "" : "+") + seconds + "\n");
         Files.move(tempFile, file, StandardCopyOption.REPLACE_EXISTING, StandardCopyOption.ATOMIC_MOVE);
