@@ -99,14 +99,14 @@ class ReadmeScreenshots {
                             samples)));
         }
         browser.await("h1", "healthy");
-        screenshot(browser, "group", 1_000);
+        screenshot(browser, "group", 1_040);
         browser.openView("Fleet");
         browser.await(".counts", groups + " are healthy");
 
         frankfurtServers.forEach(DatabaseServer::kill9);
         browser.await(".counts", groups + " have a problem");
         browser.await(".switches", "orders-fra \u2192");
-        screenshot(browser, "fleet", 800);
+        screenshot(browser, "fleet", 840);
         browser.click(By.xpath("//ul[contains(@class, 'switches')]//a[.='orders']"));
         browser.await("h1", "failover, completed");
         screenshot(browser, "switch", 800);
@@ -119,7 +119,7 @@ class ReadmeScreenshots {
     private static void screenshot(Browser browser, String name, int height) throws IOException {
         browser.setColorScheme("light");
         browser.resize(1_400, height);
-        browser.run("scrollTo(0, 0); return new Promise(requestAnimationFrame)");
+        browser.run("scrollTo(0, 0); document.activeElement.blur(); return new Promise(requestAnimationFrame)");
         browser.screenshot(Checkout.root().resolve("docs/images/console-" + name + ".png"));
     }
 
