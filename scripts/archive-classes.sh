@@ -89,7 +89,7 @@ YAML
 }
 
 # query_status PORT: calls the admin API, so that its classes are archived too.
-ask() {
+query_status() {
   local response
   response=$(printf 'GET /v1/status?local=true HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' |
     timeout 20 openssl s_client -quiet -connect "127.0.0.1:$1" -CAfile "$certs/ca.crt" \
