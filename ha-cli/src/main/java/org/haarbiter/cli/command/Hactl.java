@@ -307,7 +307,8 @@ public final class Hactl {
     }
 
     private CommandLine commandLine(Predicate<String> isNeeded) {
-        CommandLine commandLine = new CommandLine(this);
+        // Otherwise picocli replaces an argument such as the reason '@alice' with the contents of that file.
+        CommandLine commandLine = new CommandLine(this).setExpandAtFiles(false);
         for (Category category : CATEGORIES) {
             for (Class<?> command : category.commands()) {
                 if (isNeeded.test(commandName(command))) {

@@ -81,6 +81,7 @@ class CommandLineTest {
             ack orders --reson=x => unknown option '--reson' (did you mean '--reason'? see 'hactl help ack')
             status --frobnicate => unknown option '--frobnicate' (see 'hactl help status')
             why a b => unexpected argument 'b' (usage: hactl why GROUP [OPTIONS])
+            status @/ => unexpected argument '@/' (usage: hactl status [OPTIONS])
             group show => missing GROUP (usage: hactl group show GROUP [OPTIONS])
             ack orders => missing --reason TEXT (usage: hactl ack GROUP --reason TEXT [OPTIONS])
             resume --reason=x => missing GROUP or --site SITE or --fleet (usage: hactl resume (GROUP | --site
