@@ -160,8 +160,8 @@ public final class MemberMain implements Runnable {
     public static int execute(String... arguments) {
         return new CommandLine(new MemberMain())
                 .setParameterExceptionHandler((failure, args) -> {
-                    System.err.println("member: " + failure.getMessage() + ". Run '"
-                            + failure.getCommandLine().getCommandSpec().qualifiedName() + " --help' for usage.");
+                    System.err.println("member: " + failure.getMessage() + " (see '"
+                            + failure.getCommandLine().getCommandSpec().qualifiedName() + " --help')");
                     return EXIT_USAGE;
                 })
                 .setExecutionExceptionHandler((failure, commandLine, parsed) -> {

@@ -96,12 +96,13 @@ public final class DaemonCommandLine {
         Syntax syntax = find(name);
         if (syntax == null) {
             List<String> names = commands.stream().map(Syntax::name).toList();
-            return error("unknown command '" + name + "' (must be " + String.join(", ", names) + ", help or version)");
+            return error("unknown command '" + name + "'", "must be " + String.join(", ", names) + ", help or version");
         }
         for (String flag : flags) {
             if (!flag.equals(syntax.flag())) {
-                return error("unknown option '" + flag + "' (must be " + CONFIG + " FILE"
-                        + (syntax.flag() == null ? "" : " or " + syntax.flag()) + ")");
+                return error(
+                        "unknown option '" + flag + "'",
+                        "must be " + CONFIG + " FILE" + (syntax.flag() == null ? "" : " or " + syntax.flag()));
             }
         }
         int operands = syntax.operand() == null ? 0 : 1;
@@ -124,6 +125,11 @@ public final class DaemonCommandLine {
     }
 
     private Exit error(String message) {
-        return new Exit(EXIT_USAGE, program + ": " + message + ". Run '" + program + " --help' for usage.\n");
+        return error(message, "see '" + program + " help'");
+    }
+
+    /** A usage error in the form that {@code hactl} uses. */
+    private Exit error(String message, String hint) {
+        return new Exit(EXIT_USAGE, program + ": " + message + " (" + hint + ")\n");
     }
 }

@@ -48,17 +48,17 @@ class DaemonCommandLineTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
-            check                        | missing --config FILE
-            restore --config a           | missing BACKUP
-            check --config               | --config requires a value, the path of the settings
-            --config a --config b        | --config is given more than once
+            check                        | missing --config FILE (see 'daemon help')
+            restore --config a           | missing BACKUP (see 'daemon help')
+            check --config               | --config requires a value, the path of the settings (see 'daemon help')
+            --config a --config b        | --config is given more than once (see 'daemon help')
             start --config a             | unknown command 'start' (must be check, restore, help or version)
             --config a --check           | unknown option '--check' (must be --config FILE)
             check --config a --dry-run   | unknown option '--dry-run' (must be --config FILE)
             restore --config a --force b | unknown option '--force' (must be --config FILE or --dry-run)
-            restore --config a b c       | unexpected argument 'c'
+            restore --config a b c       | unexpected argument 'c' (see 'daemon help')
             """)
     void usageErrorNamesCauseAndRemedy(String line, String message) {
-        assertThat(parse(line)).isEqualTo(new Exit(2, "daemon: " + message + ". Run 'daemon --help' for usage.\n"));
+        assertThat(parse(line)).isEqualTo(new Exit(2, "daemon: " + message + "\n"));
     }
 }
