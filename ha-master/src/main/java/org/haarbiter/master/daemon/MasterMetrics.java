@@ -151,7 +151,7 @@ final class MasterMetrics {
                 .register(registry);
         adminReadDuration = Histogram.build(
                         "ha_admin_read_duration_seconds",
-                        "time for which reads by hactl, the console and other clients occupied the decision thread, per batch")
+                        "time for which reads by API clients and the sampling of replication history occupied the decision thread, per batch")
                 .buckets(0.001, 0.0025, 0.005, 0.01, 0.025, 0.1)
                 .register(registry);
         outages = Histogram.build(

@@ -323,11 +323,10 @@ public final class SwitchEntries {
             SortedMap<String, String> evidence,
             long timestampMillis)
             implements AtEpoch {
-        /** Copies the collections. */
-
         /** An evidence key, present if the proof is a comparison of all members after a restart instead of their acks. */
         public static final String COMPARED_MEMBERS = "compared_members";
 
+        /** Copies the collections. */
         public CandidateSelected {
             compatible = Collections.unmodifiableSortedSet(new TreeSet<>(compatible));
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
