@@ -80,7 +80,7 @@ class MemberIT {
         assertThat(request(fleet, "PUT", "/members/" + first + "/accounts/other/berta", "it-key-1"))
                 .contains("was already used");
         assertThat(get(fleet, "/accounts/it/anna")).contains(first);
-        assertThat(get(fleet, "/accounts/other/berta")).contains("no member has");
+        assertThat(get(fleet, "/accounts/other/berta")).contains("no member is bound to");
     }
 
     private static String newMember(MemberFleet fleet, String key) throws Exception {

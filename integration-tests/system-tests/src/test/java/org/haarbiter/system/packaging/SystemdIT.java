@@ -52,7 +52,7 @@ class SystemdIT {
             try {
                 host.runChecked("export LEASE_MILLIS=" + LEASE_MILLIS + "\n" + script("set-up.sh"));
                 assertThat(host.runChecked("hactl --masters 127.0.0.1:7301 why members"))
-                        .contains("not lossless, but fenced in time");
+                        .contains("Not lossless, but fenced in time");
                 client = host.command(script("write.sh"))
                         .redirectOutput(writes.toFile())
                         .start();
