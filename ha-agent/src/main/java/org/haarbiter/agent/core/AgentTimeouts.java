@@ -9,7 +9,7 @@ package org.haarbiter.agent.core;
  * @param retryMillis the delay before retrying a command that failed or had no visible effect
  * @param rebuildRetryMillis the minimum delay between rebuilds in the same epoch, regardless of their outcome
  * @param clockJumpMillis if the wall clock gains this much on the monotonic clock, the machine was suspended and the
- *     lease is void
+ *     lease is invalid
  * @param confirmTimeoutMillis how long a restarted agent leaves its server writable without confirmation from a leader
  * @param leaseMillis the lease duration
  * @param maxClockDriftPerMille the maximum rate difference between two clocks, in thousandths; a peer lease grant is

@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The last report sent to the masters. A change from it triggers an immediate heartbeat. Not thread-safe. */
 final class LastReport {
-    /** The minimum advance in stream time that counts as a change. A smaller one may be a rounding error. */
+    /** The minimum advance of the last-caught-up time that counts as a change. Less may be a rounding error. */
     private static final long MIN_STREAM_ADVANCE_NANOS = 5_000_000;
 
     private @Nullable MemberReport last;
@@ -50,7 +50,7 @@ final class LastReport {
                 || !Objects.equals(before.node(), current.node());
     }
 
-    /** True if the server has seen the end of its stream more recently than was last reported. */
+    /** True if a server that consumes a message stream has caught up with it again since the last report. */
     private boolean hasStreamAdvanced(MemberReport before, MemberReport current, long probeStartNanos) {
         return current.positionKind().streamed()
                 && current.sourceLastSeenMillis() >= 0

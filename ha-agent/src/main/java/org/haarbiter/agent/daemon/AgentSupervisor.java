@@ -41,7 +41,7 @@ final class AgentSupervisor {
     private volatile @Nullable Exception failure;
 
     /** The settings used to fence the server if no agent starts in time; null while no start is pending. */
-    private volatile @Nullable AgentSettings unattendedSettings;
+    private volatile @Nullable AgentSettings pendingStartSettings;
 
     // Guarded by this.
     private @Nullable Version desired;
@@ -49,7 +49,7 @@ final class AgentSupervisor {
 
     // Confined to the thread that calls checkLiveness.
     private long stalledMillis;
-    private long unattendedMillis;
+    private long pendingStartMillis;
 
     /**
      * Starts the supervisor thread.
@@ -67,9 +67,9 @@ final class AgentSupervisor {
         this.unit = unit;
         this.statusSink = statusSink;
         this.label = label;
-        this.unattendedSettings = initial.settings;
+        this.pendingStartSettings = initial.settings;
         // The first start competes for CPU with all other agents, so it gets twice the time.
-        this.unattendedMillis = -initial.settings.timing().leaseMillis() / 2;
+        this.pendingStartMillis = -initial.settings.timing().leaseMillis() / 2;
         startThread("agent-supervisor", () -> {
             predecessors.join();
             try {
@@ -133,7 +133,7 @@ final class AgentSupervisor {
      * that method.
      */
     boolean isStable() {
-        return isReady() && started == desired() && unattendedMillis == 0;
+        return isReady() && started == desired() && pendingStartMillis == 0;
     }
 
     /**
@@ -152,12 +152,12 @@ final class AgentSupervisor {
                 notifyAll();
             }
         }
-        AgentSettings settings = unattendedSettings;
-        long before = unattendedMillis;
-        unattendedMillis = settings == null ? 0 : before + elapsedMillis;
+        AgentSettings settings = pendingStartSettings;
+        long before = pendingStartMillis;
+        pendingStartMillis = settings == null ? 0 : before + elapsedMillis;
         if (settings != null
                 && before < settings.timing().leaseMillis() / 2
-                && unattendedMillis >= settings.timing().leaseMillis() / 2) {
+                && pendingStartMillis >= settings.timing().leaseMillis() / 2) {
             startThread("fence-hook", () -> {
                 LOG.error("no agent started for this server in time");
                 StopHook.fenceAndClose(settings);
@@ -172,12 +172,12 @@ final class AgentSupervisor {
             if (running == null) {
                 if (lastStarted == null && !EpochFile.exists(version.settings.stateDirectory())) {
                     // The server has never had a lease, so this agent must not fence it.
-                    unattendedSettings = null;
+                    pendingStartSettings = null;
                 }
                 retry(version, lastStarted);
                 continue;
             }
-            unattendedSettings = null;
+            pendingStartSettings = null;
             lastStarted = version;
             started = version;
             boolean wasStalled = awaitChange(version);
@@ -191,14 +191,14 @@ final class AgentSupervisor {
             running.close();
         }
         // If stopped between two agents, the previous one may have left a lease that no agent enforces.
-        stopResult.complete(lastStarted == null || unattendedSettings == null);
+        stopResult.complete(lastStarted == null || pendingStartSettings == null);
     }
 
     private void stopGracefully(RunningAgent running, AgentSettings settings) {
-        unattendedSettings = settings;
+        pendingStartSettings = settings;
         boolean graceful = running.stopGracefully();
         if (desired() == null) {
-            unattendedSettings = null;
+            pendingStartSettings = null;
             stopResult.complete(graceful);
         }
         if (!graceful) {

@@ -97,7 +97,7 @@ class AgentSettingsTest {
                 .hasMessageContaining("health: ");
     }
 
-    /** Commented-out settings count too. */
+    /** The setting is commented out in the samples. */
     @ParameterizedTest
     @ValueSource(strings = {"ha-agent.yaml", "ha-agent-redis.yaml", "ha-agent-elasticsearch.yaml"})
     void samplesIncludeHealthAddress(String sample) throws IOException {

@@ -30,8 +30,8 @@ import org.haarbiter.common.scenario.ScenarioLine;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Plays one transcript against one agent's core. Column 0 holds inputs and comments, what the core said is indented. Time is a
- * number; each wait is cut at heartbeats and the core's deadlines. The verbs are in docs/contributing/development.md.
+ * Runs one scenario file against one agent's core. Inputs and comments start in column 0; output is indented. Time is
+ * simulated, and stops at each heartbeat and deadline. The verbs are in docs/contributing/development.md.
  */
 final class AgentScenario {
     private static final long START_WALL_MILLIS = 1_000_000_000_000L;

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * The settings of an endpoint group, as given to {@code set-endpoints} and returned by {@code GET /v1/endpoints/{name}}.
  *
  * @param ttlSeconds the TTL, 0 to 86400
- * @param mode {@code all}: the name resolves to every served endpoint; {@code first}: only to those with the lowest
+ * @param mode {@code all}: the name resolves to every endpoint in service; {@code first}: only to those with the lowest
  *     order
  * @param minHealthy if fewer endpoints are healthy, none is removed; 0 to the number of endpoints
  * @param check how the masters probe each endpoint

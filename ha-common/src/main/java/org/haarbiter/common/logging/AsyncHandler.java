@@ -7,7 +7,7 @@ import java.util.logging.Level;
 import java.util.logging.LogRecord;
 
 /**
- * Passes log records to another handler on a thread of its own, so that a slow or blocked output never delays the caller. Records that
+ * Passes log records to another handler on a dedicated thread, so that a slow or blocked output never delays the caller. Records that
  * exceed the queue's capacity are dropped, and a later line reports their number. Thread-safe.
  */
 final class AsyncHandler extends Handler {

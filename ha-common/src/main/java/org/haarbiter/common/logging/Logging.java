@@ -51,7 +51,7 @@ public final class Logging {
     }
 
     /**
-     * Like {@link #configure()}, but a thread of its own writes the lines, so logging never blocks. A normal exit writes the pending lines;
+     * Like {@link #configure()}, but a dedicated thread writes the lines, so logging never blocks. A normal exit writes the pending lines;
      * call {@link #flush} before {@link Runtime#halt}.
      */
     public static void configureAsync() {
@@ -73,7 +73,7 @@ public final class Logging {
     }
 
     /**
-     * Prints the error that ends the process: as it is for a terminal or a text file, and as a log message of level
+     * Prints the error that ends the process: unformatted for a terminal or a text file, and as a log message of level
      * ERROR for JSON or the journal. Writes directly to standard error, because the JDK closes the log at shutdown.
      */
     public static void printFatal(String message) {

@@ -85,8 +85,8 @@ public record MemberReport(
      *
      * @param acceptedTerm the master term of the latest accepted goal; 0 before the first
      * @param acceptedEpoch the epoch of the latest accepted goal; 0 before the first
-     * @param sealedEpoch the epoch of the goal since which the server has been sealed; 0 if it is not sealed
-     * @param fencedEpoch the epoch of the goal since which the server has been fenced; 0 if it is not fenced
+     * @param sealedEpoch the epoch of the goal that sealed the server; 0 if it is not sealed
+     * @param fencedEpoch the epoch of the goal that fenced the server; 0 if it is not fenced
      * @param writableEpoch the epoch in which the agent enabled writes, if they are still enabled; otherwise 0
      */
     public record Epochs(
@@ -227,7 +227,7 @@ public record MemberReport(
             long lagMillis,
             long sourceLastSeenMillis,
             long waitingMillis,
-            long leaseRequestedMillis) {
+            long lastLeaseRequestMillis) {
         return new MemberReport(
                 identity,
                 server,
@@ -239,7 +239,7 @@ public record MemberReport(
                         : new AckStatus(syncReplicas(), requiredAcks(), waitingMillis, ackStatus.replicas()),
                 data,
                 priority,
-                peerLeaseStatus.withLastRequest(leaseRequestedMillis),
+                peerLeaseStatus.withLastRequest(lastLeaseRequestMillis),
                 watchdog,
                 node,
                 problems,

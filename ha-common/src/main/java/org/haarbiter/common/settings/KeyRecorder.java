@@ -20,8 +20,8 @@ interface KeyRecorder {
      * Returns the key's value; null if it is absent.
      *
      * @param expected the constraint, as worded in error messages
-     * @param fallback the default value; null if the key is required
+     * @param defaultValue null if the key is required
      */
     @Nullable
-    String value(String key, String expected, @Nullable Object fallback);
+    String value(String key, String expected, @Nullable Object defaultValue);
 }

@@ -27,7 +27,7 @@ import org.snakeyaml.engine.v2.nodes.Tag;
 
 /**
  * One mapping of a settings file. Keys that are never read are reported as unknown. An invalid or missing value is
- * recorded as an error and replaced by a legal placeholder; {@link SettingsReader#finish} then throws. A fallback is
+ * recorded as an error and replaced by a legal placeholder; {@link SettingsReader#finish} then throws. A default is
  * the default for an absent key and is not validated. Not thread-safe.
  */
 public final class SettingsSection {
@@ -87,13 +87,13 @@ public final class SettingsSection {
     }
 
     /** An optional string, which must not be empty if present. */
-    public String string(String key, String fallback) {
-        return string(key, fallback, ANY_TEXT, "a string");
+    public String string(String key, String defaultValue) {
+        return string(key, defaultValue, ANY_TEXT, "a string");
     }
 
     /** An optional string, which must match the pattern entirely if present. */
-    public String string(String key, String fallback, Pattern pattern, String expected) {
-        return optional(key, fallback, expected, matching(pattern));
+    public String string(String key, String defaultValue, Pattern pattern, String expected) {
+        return optional(key, defaultValue, expected, matching(pattern));
     }
 
     /** A required group, member or site name; see {@link NameSyntax#NAME}. */
@@ -109,8 +109,8 @@ public final class SettingsSection {
     }
 
     /** An optional name. */
-    public String name(String key, String fallback) {
-        return string(key, fallback, NameSyntax.NAME, NameSyntax.NAME_EXPECTED);
+    public String name(String key, String defaultValue) {
+        return string(key, defaultValue, NameSyntax.NAME, NameSyntax.NAME_EXPECTED);
     }
 
     /** A required string that is never quoted in messages. */
@@ -129,8 +129,8 @@ public final class SettingsSection {
     }
 
     /** An optional integer from {@code min} to {@code max}. */
-    public int intAt(String key, int fallback, int min, int max) {
-        return (int) longAt(key, fallback, min, max);
+    public int intAt(String key, int defaultValue, int min, int max) {
+        return (int) longAt(key, defaultValue, min, max);
     }
 
     /** A required integer from {@code min} to {@code max}. */
@@ -139,13 +139,13 @@ public final class SettingsSection {
     }
 
     /** An optional integer from {@code min} to {@code max}. */
-    public long longAt(String key, long fallback, long min, long max) {
-        return optional(key, fallback, range(min, max), number(min, max));
+    public long longAt(String key, long defaultValue, long min, long max) {
+        return optional(key, defaultValue, range(min, max), number(min, max));
     }
 
     /** {@code true} or {@code false}. */
-    public boolean flag(String key, boolean fallback) {
-        return optional(key, fallback, "true or false", text -> switch (text) {
+    public boolean flag(String key, boolean defaultValue) {
+        return optional(key, defaultValue, "true or false", text -> switch (text) {
             case "true" -> true;
             case "false" -> false;
             default -> null;
@@ -159,9 +159,9 @@ public final class SettingsSection {
     }
 
     /** An optional enum constant in kebab-case. */
-    public <E extends Enum<E>> E oneOf(String key, E fallback) {
-        E[] constants = fallback.getDeclaringClass().getEnumConstants();
-        return optional(key, fallback, "one of " + joinNames(constants), constant(constants));
+    public <E extends Enum<E>> E oneOf(String key, E defaultValue) {
+        E[] constants = defaultValue.getDeclaringClass().getEnumConstants();
+        return optional(key, defaultValue, "one of " + joinNames(constants), constant(constants));
     }
 
     /** A required {@code HOST:PORT}. */
@@ -170,8 +170,8 @@ public final class SettingsSection {
     }
 
     /** An optional {@code HOST:PORT}. */
-    public HostPort hostPort(String key, HostPort fallback) {
-        return optional(key, fallback, HOST_PORT_EXPECTED, SettingsSection::toHostPort);
+    public HostPort hostPort(String key, HostPort defaultValue) {
+        return optional(key, defaultValue, HOST_PORT_EXPECTED, SettingsSection::toHostPort);
     }
 
     /** A list of {@code min} to {@code max} distinct {@code HOST:PORT} values; empty if absent and min is 0. */
@@ -280,10 +280,10 @@ public final class SettingsSection {
         return value == null ? placeholder : value;
     }
 
-    private <T> T optional(String key, T fallback, String expected, Function<String, @Nullable T> parser) {
-        Node node = find(key, expected, fallback);
+    private <T> T optional(String key, T defaultValue, String expected, Function<String, @Nullable T> parser) {
+        Node node = find(key, expected, defaultValue);
         T value = node == null ? null : parse(key, node, expected, parser);
-        return value == null ? fallback : value;
+        return value == null ? defaultValue : value;
     }
 
     private <T> List<T> list(String key, int min, int max, String expected, Function<String, @Nullable T> parser) {
@@ -326,13 +326,13 @@ public final class SettingsSection {
         return reader.recorder() == null ? entries.keySet() : Set.of(KeyRecorder.ANY_NAME);
     }
 
-    /** Finds a key's value node in the file or from the recorder. The fallback is null if the key is required. */
-    private @Nullable Node find(String key, String expected, @Nullable Object fallback) {
+    /** Finds a key's value node in the file or from the recorder. The default is null if the key is required. */
+    private @Nullable Node find(String key, String expected, @Nullable Object defaultValue) {
         KeyRecorder recorder = reader.recorder();
         if (recorder == null) {
             return find(key);
         }
-        String value = recorder.value(prefix + key, expected, fallback);
+        String value = recorder.value(prefix + key, expected, defaultValue);
         return value == null ? null : new ScalarNode(Tag.STR, value, ScalarStyle.PLAIN);
     }
 

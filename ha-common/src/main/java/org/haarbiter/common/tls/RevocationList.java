@@ -44,7 +44,7 @@ final class RevocationList {
             if (!SERIAL.matcher(serial).matches()) {
                 throw new SettingsException(
                         file + ":" + (i + 1) + ": '" + serial
-                                + "' (must be a serial number, as openssl x509 -noout -serial" + " writes it)",
+                                + "' (must be a serial number, as printed by openssl x509 -noout -serial)",
                         null);
             }
             serials.add(new BigInteger(serial, 16));

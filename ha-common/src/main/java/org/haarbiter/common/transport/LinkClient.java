@@ -148,7 +148,7 @@ public final class LinkClient implements AutoCloseable {
 
     /**
      * Sends immediately if the link is up. Otherwise the latest heartbeat is kept and sent first on reconnect, unless
-     * it is older than {@code deadMillis} by then.
+     * it is older than {@code readTimeoutMillis} by then.
      */
     public void send(Heartbeat heartbeat) {
         sendToAll(List.of(this), heartbeat);
@@ -197,7 +197,7 @@ public final class LinkClient implements AutoCloseable {
         // Drop a message queued before the agent stalled, so that it is not mistaken for current state.
         long ageNanos = ticker.nanos() - outgoing.queuedNanos;
         Handler connection = activeHandler;
-        return connection == null || ageNanos > TimeUnit.MILLISECONDS.toNanos(settings.deadMillis())
+        return connection == null || ageNanos > TimeUnit.MILLISECONDS.toNanos(settings.readTimeoutMillis())
                 ? null
                 : connection.frame(outgoing);
     }
@@ -399,9 +399,9 @@ public final class LinkClient implements AutoCloseable {
                 return;
             }
             idleTicks++;
-            if ((long) idleTicks * settings.pingMillis() >= settings.deadMillis()) {
+            if ((long) idleTicks * settings.pingMillis() >= settings.readTimeoutMillis()) {
                 timedOut = true;
-                recordReason("nothing received for " + settings.deadMillis() + " ms");
+                recordReason("nothing received for " + settings.readTimeoutMillis() + " ms");
                 var unused = context.close();
                 return;
             }

@@ -7,7 +7,7 @@ import org.haarbiter.common.settings.Timing;
  * The link's timeouts and limits.
  *
  * @param pingMillis an agent pings a master after this long without a frame from it, in ms
- * @param deadMillis an agent reconnects after this long without a frame from a master, in ms
+ * @param readTimeoutMillis an agent reconnects after this long without a frame from a master, in ms
  * @param connectMillis the timeout for a TCP connect, and again for a TLS handshake, in ms
  * @param idleMillis a master closes a connection after this long without a heartbeat, in ms
  * @param maxConnections the maximum number of agent connections
@@ -19,7 +19,7 @@ import org.haarbiter.common.settings.Timing;
  */
 public record LinkSettings(
         int pingMillis,
-        int deadMillis,
+        int readTimeoutMillis,
         int connectMillis,
         int idleMillis,
         int maxConnections,

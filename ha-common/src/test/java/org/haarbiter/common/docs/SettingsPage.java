@@ -57,7 +57,7 @@ public final class SettingsPage {
                 .append(" | ")
                 .append(withUnit(name, key.expected()))
                 .append(" | ")
-                .append(withUnit(name, key.fallback()))
+                .append(withUnit(name, key.defaultValue()))
                 .append(" | ")
                 .append(descriptions.getOrDefault(name, "?"))
                 .append(" |\n"));

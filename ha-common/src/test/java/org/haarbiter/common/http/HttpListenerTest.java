@@ -93,7 +93,7 @@ class HttpListenerTest {
 
     @Test
     void incompleteHandshakesDoNotBlockOtherClients(@TempDir Path directory) throws Exception {
-        TestCa ca = new TestCa(directory, "ours");
+        TestCa ca = new TestCa(directory, "trusted-ca");
         TlsContext tls = TlsContext.load(ca.issue("m1", "EC", "ip:127.76.0.1,uri:ha-arbiter://eu/master/m1"));
         try (HttpListener listener = listen(tls)) {
             assertResponds(

@@ -48,7 +48,7 @@ class JsonHttpClientTest {
 
     @Test
     void queriesNodeWithTrustedCertificate() throws Exception {
-        TlsSettings keys = new TestCa(directory, "ours").issue("node", "EC", "ip:127.0.0.1");
+        TlsSettings keys = new TestCa(directory, "trusted-ca").issue("node", "EC", "ip:127.0.0.1");
         HostPort address = startNode(keys);
         JsonHttpClient client = new JsonHttpClient("agent", "secret", keys.ca());
         assertThat(client.certificateExpiry(address)).isNull();
@@ -61,8 +61,8 @@ class JsonHttpClientTest {
 
     @Test
     void rejectsNodeSignedByOtherCa() throws Exception {
-        TlsSettings keys = new TestCa(directory, "theirs").issue("node", "EC", "ip:127.0.0.1");
-        TlsSettings trusted = new TestCa(directory, "ours").issue("node", "EC", "ip:127.0.0.1");
+        TlsSettings keys = new TestCa(directory, "untrusted-ca").issue("node", "EC", "ip:127.0.0.1");
+        TlsSettings trusted = new TestCa(directory, "trusted-ca").issue("node", "EC", "ip:127.0.0.1");
         HostPort address = startNode(keys);
         assertThatThrownBy(() -> request(trusted.ca(), address))
                 .isInstanceOfSatisfying(
@@ -73,7 +73,7 @@ class JsonHttpClientTest {
 
     @Test
     void rejectsCertificateForOtherHost() throws Exception {
-        TlsSettings keys = new TestCa(directory, "ours").issue("node", "EC", "ip:127.0.0.2");
+        TlsSettings keys = new TestCa(directory, "trusted-ca").issue("node", "EC", "ip:127.0.0.2");
         HostPort address = startNode(keys);
         assertThatThrownBy(() -> request(keys.ca(), address))
                 .isInstanceOf(HttpClientException.class)

@@ -14,7 +14,7 @@ public record ScenarioLine(String file, int number, List<String> tokens) {
         return tokens.get(0);
     }
 
-    /** The tokens after the command. */
+    /** The tokens after the verb. */
     public List<String> arguments() {
         return tokens.subList(1, tokens.size());
     }

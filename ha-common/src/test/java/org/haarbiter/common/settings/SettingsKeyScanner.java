@@ -25,9 +25,9 @@ public final class SettingsKeyScanner {
      * How one run read a key.
      *
      * @param expected the valid values, as worded in error messages
-     * @param fallback the default; null if the key is required
+     * @param defaultValue null if the key is required
      */
-    private record KeySpec(String expected, @Nullable String fallback) {
+    private record KeySpec(String expected, @Nullable String defaultValue) {
         /**
          * Some readers fetch a key as plain text only to quote it in a message. Any other read of that key is more
          * specific.
@@ -55,8 +55,8 @@ public final class SettingsKeyScanner {
         }
 
         /** The default value. */
-        public String fallback() {
-            return withVariants(each -> each.fallback() == null ? "required" : each.fallback());
+        public String defaultValue() {
+            return withVariants(each -> each.defaultValue() == null ? "required" : each.defaultValue());
         }
 
         private String withVariants(Function<KeySpec, String> part) {
@@ -97,23 +97,23 @@ public final class SettingsKeyScanner {
         }
 
         @Override
-        public @Nullable String value(String key, String expected, @Nullable Object fallback) {
+        public @Nullable String value(String key, String expected, @Nullable Object defaultValue) {
             KeySpec before = specs.get(key);
             if (before == null || before.isGeneric()) {
                 String abbreviated = expected.replace(SettingsSection.HOST_PORT_EXPECTED, "HOST:PORT")
                         .replace(NameSyntax.NAME_EXPECTED, "a name");
                 specs.put(
                         key,
-                        new KeySpec(abbreviated, fallback == null && optional.contains(key) ? "none" : text(fallback)));
+                        new KeySpec(abbreviated, defaultValue == null && optional.contains(key) ? "none" : text(defaultValue)));
             }
             return choices.get(key);
         }
 
-        private static @Nullable String text(@Nullable Object fallback) {
-            if (fallback instanceof Enum<?> constant) {
+        private static @Nullable String text(@Nullable Object defaultValue) {
+            if (defaultValue instanceof Enum<?> constant) {
                 return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
             }
-            String text = fallback == null ? null : fallback.toString();
+            String text = defaultValue == null ? null : defaultValue.toString();
             return text != null && (text.isEmpty() || text.equals("[]")) ? "none" : text;
         }
 

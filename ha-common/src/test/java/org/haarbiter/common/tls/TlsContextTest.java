@@ -60,11 +60,11 @@ class TlsContextTest {
 
     @BeforeAll
     static void issueCertificates() throws Exception {
-        TestCa ca = new TestCa(directory, "ours");
+        TestCa ca = new TestCa(directory, "trusted-ca");
         masterFiles = ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1");
         agentFiles = ca.issue("agent", "RSA", "dns:agent-1.example.org,uri:ha-arbiter://eu/agent/g/m");
         otherHostFiles = ca.issue("elsewhere", "Ed25519", "dns:elsewhere.example.org,uri:ha-arbiter://eu/master/m2");
-        untrustedFiles = new TestCa(directory, "theirs").issue("untrusted", "EC", "ip:" + HOST);
+        untrustedFiles = new TestCa(directory, "untrusted-ca").issue("untrusted", "EC", "ip:" + HOST);
     }
 
     @AfterEach

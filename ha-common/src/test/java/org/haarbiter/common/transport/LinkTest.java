@@ -78,12 +78,12 @@ class LinkTest {
     void deliversHeartbeatsAndResponsesUnchanged() throws Exception {
         try (LinkServer server = server(SHORT_TIMEOUTS);
                 LinkClient client = client()) {
-            client.send(heartbeat(1, "all is well"));
+            client.send(heartbeat(1, "healthy"));
             await("the heartbeat is received", () -> !master.heartbeats.isEmpty());
-            assertThat(master.heartbeats).containsExactly(heartbeat(1, "all is well"));
-            connection().send(response(1, "go on"));
+            assertThat(master.heartbeats).containsExactly(heartbeat(1, "healthy"));
+            connection().send(response(1, "keep"));
             await("the response is received", () -> !agent.responses.isEmpty());
-            assertThat(agent.responses).containsExactly(response(1, "go on"));
+            assertThat(agent.responses).containsExactly(response(1, "keep"));
             assertThat(client.connected()).isTrue();
             assertThat(client.failure()).isNull();
             assertThat(server.connections()).isEqualTo(1);
@@ -97,9 +97,9 @@ class LinkTest {
                 LinkClient first = client();
                 LinkClient second = client()) {
             await("both connect", () -> first.connected() && second.connected());
-            LinkClient.sendToAll(List.of(first, second), heartbeat(1, "all is well"));
+            LinkClient.sendToAll(List.of(first, second), heartbeat(1, "healthy"));
             await("both are received", () -> master.heartbeats.size() == 2);
-            assertThat(master.heartbeats).containsExactly(heartbeat(1, "all is well"), heartbeat(1, "all is well"));
+            assertThat(master.heartbeats).containsExactly(heartbeat(1, "healthy"), heartbeat(1, "healthy"));
             assertThat(server.connections()).isEqualTo(2);
         }
     }
@@ -156,7 +156,7 @@ class LinkTest {
             await(
                     "the heartbeat is older than the connection timeout",
                     () -> System.nanoTime() - sentNanos
-                            > TimeUnit.MILLISECONDS.toNanos(SHORT_TIMEOUTS.deadMillis() + 1L));
+                            > TimeUnit.MILLISECONDS.toNanos(SHORT_TIMEOUTS.readTimeoutMillis() + 1L));
             try (LinkServer server = server(SHORT_TIMEOUTS)) {
                 await("the client connects", client::connected);
                 client.send(heartbeat(2, ""));
@@ -231,7 +231,7 @@ class LinkTest {
     }
 
     @Test
-    void detectsHalfOpenConnectionAfterDeadMillis() throws Exception {
+    void detectsHalfOpenConnectionAfterReadTimeout() throws Exception {
         HostPort target = endpoint;
         try (LinkServer server = server(SHORT_TIMEOUTS);
                 BlackholeProxy proxy = new BlackholeProxy(target)) {
@@ -244,21 +244,21 @@ class LinkTest {
                 await("the dead connection is detected", () -> !client.connected());
                 long detectionMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - blackholedNanos);
                 assertThat(detectionMillis)
-                        .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.deadMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
+                        .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.readTimeoutMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
                 await("it is reported", () -> agent.events.size() == 2);
                 assertThat(agent.events).containsExactly("connected", "disconnected: nothing received for 300 ms");
-                System.out.println("half-open connection detected after " + detectionMillis + " ms (dead-millis 300)");
+                System.out.println("half-open connection detected after " + detectionMillis + " ms (read timeout 300 ms)");
             }
         }
     }
 
     @ParameterizedTest
     @ValueSource(
-            strings = {"oversized", "endless length", "http", "not protobuf", "empty", "a response", "bad heartbeat"})
+            strings = {"oversized", "unterminated varint", "http", "not protobuf", "empty", "a response", "bad heartbeat"})
     void invalidFrameClosesOnlyItsConnection(String kind) throws Exception {
         byte[] bytes = switch (kind) {
             case "oversized" -> lengthPrefix(WireLimits.MAX_FRAME_BYTES + 1);
-            case "endless length" -> new byte[] {-1, -1, -1, -1, 1};
+            case "unterminated varint" -> new byte[] {-1, -1, -1, -1, 1};
             case "http" -> "GET / HTTP/1.1\r\nHost: a\r\n\r\n".repeat(10).getBytes(StandardCharsets.UTF_8);
             case "not protobuf" -> new byte[] {2, 15, 15};
             case "empty" ->
@@ -281,7 +281,7 @@ class LinkTest {
             }
             await("one is left", () -> server.connections() == 1);
             good.send(heartbeat(5, ""));
-            await("the good agent is still received", () -> master.newestHeartbeat() == 5);
+            await("the valid agent's heartbeat is received", () -> master.newestHeartbeat() == 5);
             assertThat(master.heartbeats).hasSize(1);
             assertThat(agent.events).containsExactly("connected");
         }
@@ -378,7 +378,7 @@ class LinkTest {
             }
             assertThat(server.connections()).isEqualTo(1);
             first.shutdownOutput();
-            await("the first has left", () -> server.connections() == 0);
+            await("the first is disconnected", () -> server.connections() == 0);
             try (LinkClient later = client()) {
                 await("another client can connect", later::connected);
             }
@@ -477,7 +477,7 @@ class LinkTest {
     /** Reads until the peer closes the connection. A timeout means that it is still open. */
     private static String connectionState(Socket socket) throws IOException {
         try {
-            return socket.getInputStream().read() < 0 ? "closed" : "answered";
+            return socket.getInputStream().read() < 0 ? "closed" : "responded";
         } catch (java.net.SocketTimeoutException e) {
             return "still open";
         } catch (IOException e) {
@@ -500,7 +500,7 @@ class LinkTest {
 
     @Test
     void progressOnlyChangeIsSentAsDeltaAndReassembled() throws Exception {
-        Heartbeat first = heartbeat(1, "all is well");
+        Heartbeat first = heartbeat(1, "healthy");
         Heartbeat second = new Heartbeat(
                 first.session(),
                 2,
@@ -509,8 +509,8 @@ class LinkTest {
         LinkFrame delta = Objects.requireNonNull(MessageEncoder.delta(second, first));
         assertThat(delta.getSerializedSize())
                 .isLessThan(MessageEncoder.frame(second).getSerializedSize() / 2);
-        assertThat(MessageEncoder.delta(heartbeat(2, "all is not well"), first)).isNull();
-        assertThat(MessageEncoder.delta(response(2, "stop"), response(1, "go on")))
+        assertThat(MessageEncoder.delta(heartbeat(2, "unhealthy"), first)).isNull();
+        assertThat(MessageEncoder.delta(response(2, "change"), response(1, "keep")))
                 .isNull();
         assertThat(new MessageDecoder().heartbeat(delta.getDeltaHeartbeat()))
                 .as("a delta without its base message")
@@ -519,15 +519,15 @@ class LinkTest {
         List<Heartbeat> heartbeats = List.of(
                 first,
                 second,
-                heartbeat(3, "all is not well"),
-                heartbeat(4, "all is not well"),
-                heartbeat(5, "all is well"));
+                heartbeat(3, "unhealthy"),
+                heartbeat(4, "unhealthy"),
+                heartbeat(5, "healthy"));
         List<HeartbeatResponse> responses = List.of(
-                response(1, "go on"),
-                response(2, "go on"),
-                response(3, "stop"),
-                response(4, "stop"),
-                response(5, "go on"));
+                response(1, "keep"),
+                response(2, "keep"),
+                response(3, "change"),
+                response(4, "change"),
+                response(5, "keep"));
         try (LinkServer server = server(LONG_TIMEOUTS);
                 LinkClient client = client()) {
             for (int i = 0; i < heartbeats.size(); i++) {

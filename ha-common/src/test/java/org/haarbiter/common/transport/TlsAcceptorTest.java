@@ -47,7 +47,7 @@ class TlsAcceptorTest {
 
     @BeforeEach
     void issueCertificates() throws Exception {
-        TestCa ca = new TestCa(directory, "ours");
+        TestCa ca = new TestCa(directory, "trusted-ca");
         masterTls = TlsContext.load(ca.issue("master", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/master/m1"));
         agentTls = TlsContext.load(ca.issue("agent", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/m"));
         endpoint = FreeEndpoint.at(HOST);

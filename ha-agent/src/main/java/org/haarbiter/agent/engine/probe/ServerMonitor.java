@@ -164,7 +164,7 @@ public final class ServerMonitor<S> {
         return switch (e.kind()) {
             case NOT_LISTENING ->
                 hasResponded
-                        ? lastInState(ServerState.REJECTING, "it is shutting down (" + e.message() + ")")
+                        ? lastInState(ServerState.REJECTING, "the server is shutting down (" + e.message() + ")")
                         : lastInState(ServerState.STARTING, "process " + process.pid() + " is not listening yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
             case TIMEOUT -> handleTimeout(process);

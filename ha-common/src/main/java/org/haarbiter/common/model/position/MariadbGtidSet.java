@@ -59,7 +59,7 @@ public final class MariadbGtidSet implements Position {
         return new MariadbGtidSet(union);
     }
 
-    /** The position before the newest GTID of each domain, by the numbers alone. A domain that begins with that GTID is left out. */
+    /** The position before the newest GTID of each domain, by sequence number only. A domain that begins with that GTID is left out. */
     public MariadbGtidSet predecessor() {
         TreeMap<Long, TreeMap<Long, Long>> predecessors = new TreeMap<>();
         sequences.forEach((domain, servers) -> {
@@ -172,7 +172,7 @@ public final class MariadbGtidSet implements Position {
             return otherSet;
         }
         throw new IllegalArgumentException(
-                "position: '" + other + "' (must be a MariaDB position to be compared with one)");
+                "cannot compare a MariaDB position with '" + other + "'");
     }
 
     /**

@@ -214,7 +214,7 @@ public final class MysqlGtidSet implements Position {
     public MysqlGtidSet minus(Position other) {
         if (!(other instanceof MysqlGtidSet otherSet)) {
             throw new IllegalArgumentException(
-                    "position: '" + other + "' (must be a MySQL GTID set to be compared with one)");
+                    "cannot compare a MySQL GTID set with '" + other + "'");
         }
         TreeMap<String, List<Range>> difference = new TreeMap<>();
         sources().forEach((source, ranges) -> {

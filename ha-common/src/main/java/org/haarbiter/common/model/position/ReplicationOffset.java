@@ -18,7 +18,7 @@ public final class ReplicationOffset implements Position {
     private static final Pattern PART = Pattern.compile("[0-9a-f]{1,40}:(\\d{1,18}-)?\\d{1,18}");
 
     /**
-     * The maximum length of a position, about 60 histories. After repeated promotions, a group's log may record a few
+     * The maximum length of a position, about 60 histories. After repeated promotions, the masters may record a few
      * more histories than the server does.
      */
     private static final int MAX_LENGTH = 4_000;
@@ -74,7 +74,7 @@ public final class ReplicationOffset implements Position {
     public ReplicationOffset minus(Position other) {
         if (!(other instanceof ReplicationOffset otherOffset)) {
             throw new IllegalArgumentException(
-                    "position: '" + other + "' (must be a Redis replication offset to be compared with one)");
+                    "cannot compare a Redis replication offset with '" + other + "'");
         }
         List<Part> difference = new ArrayList<>();
         // Offsets count from the start of the oldest history. A server that has a newer history up to an offset also

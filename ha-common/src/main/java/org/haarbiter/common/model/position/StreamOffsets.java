@@ -74,7 +74,7 @@ public final class StreamOffsets implements Position {
     private static TreeMap<String, Long> offsetsOf(Position other) {
         if (!(other instanceof StreamOffsets stream)) {
             throw new IllegalArgumentException(
-                    "position: '" + other + "' (must be a stream position to be compared with one)");
+                    "cannot compare a stream position with '" + other + "'");
         }
         return stream.offsets;
     }

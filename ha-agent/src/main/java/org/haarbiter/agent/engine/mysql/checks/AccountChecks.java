@@ -74,10 +74,10 @@ final class AccountChecks {
      * order.
      */
     String sql() {
-        return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA)))) AS rights,"
+        return "SELECT GRANTEE, HEX(BIT_XOR(CRC32(CONCAT_WS(' ', PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA)))) AS digest,"
                 + " GROUP_CONCAT(IF(TABLE_SCHEMA='' AND PRIVILEGE_TYPE IN ('"
                 + String.join("','", fenceBypassPrivileges)
-                + "'), PRIVILEGE_TYPE, NULL) SEPARATOR ', ') AS strong FROM"
+                + "'), PRIVILEGE_TYPE, NULL) SEPARATOR ', ') AS fence_bypass FROM"
                 + " (SELECT GRANTEE, PRIVILEGE_TYPE, IS_GRANTABLE, '' AS TABLE_SCHEMA FROM information_schema.USER_PRIVILEGES"
                 + " UNION ALL SELECT GRANTEE, PRIVILEGE_TYPE, IS_GRANTABLE, TABLE_SCHEMA FROM information_schema.SCHEMA_PRIVILEGES)"
                 + " each_privilege GROUP BY GRANTEE ORDER BY GRANTEE";

@@ -28,7 +28,7 @@ public final class ReplicaConnectionReader {
 
     private static final String MARIADB_COUNT = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_clients'";
 
-    /** The count is read on both sides of the list, so that a member that comes or goes meanwhile is never counted but not listed. */
+    /** Counts before and after the list: the lower count excludes a replica that connects or disconnects in between. */
     private static final String MARIADB_SQL = MARIADB_COUNT + ";SHOW SLAVE HOSTS;" + MARIADB_COUNT;
 
     private static final String MARIADB_DUMP_THREADS =

@@ -68,10 +68,10 @@ class MysqlConnectivityCheckTest {
 
     @BeforeAll
     static void issueCertificates() throws Exception {
-        TestCa ca = new TestCa(directory, "ours");
+        TestCa ca = new TestCa(directory, "trusted-ca");
         trusted = ca.issue("source", "EC", "ip:127.0.0.1");
         wrongHost = ca.issue("elsewhere", "EC", "ip:10.9.9.9");
-        untrusted = new TestCa(directory, "theirs").issue("source", "EC", "ip:127.0.0.1");
+        untrusted = new TestCa(directory, "untrusted-ca").issue("source", "EC", "ip:127.0.0.1");
     }
 
     private static ReplicationTls verified(Path ca) {

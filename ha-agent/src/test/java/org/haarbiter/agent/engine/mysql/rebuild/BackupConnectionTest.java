@@ -167,7 +167,7 @@ class BackupConnectionTest {
         }
     }
 
-    /** No server runs beside this agent, so reaching the donor shows as an error message about that. */
+    /** This agent has no server, so a FAILED frame shows that the request reached the donor. */
     @Test
     void idleConnectionFloodDoesNotBlockBackup(@TempDir Path directory) throws Exception {
         HostPort address = FreeEndpoint.at(SERVER.host());
@@ -204,9 +204,9 @@ class BackupConnectionTest {
 
     @Test
     void revokedCertificateAbortsRunningBackup(@TempDir Path directory) throws Exception {
-        TestCa ca = new TestCa(directory, "ours");
+        TestCa ca = new TestCa(directory, "trusted-ca");
         TlsSettings donorFiles = ca.issue("donor", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/a");
-        TlsSettings stolenFiles = ca.issue("thief", "EC", "ip:127.0.0.2,uri:ha-arbiter://eu/agent/orders/b");
+        TlsSettings stolenFiles = ca.issue("stolen", "EC", "ip:127.0.0.2,uri:ha-arbiter://eu/agent/orders/b");
         Path revocationFile = Files.createFile(directory.resolve("revoked-serials"));
         TlsContext donorTls = TlsContext.load(new TlsSettings(
                 donorFiles.certificate(),
@@ -228,7 +228,7 @@ class BackupConnectionTest {
             try (BackupConnection connection = BackupConnection.connectToDonor(
                     SERVER, listener.getLocalPort(), "secret", TlsContext.load(stolenFiles), true)) {
                 byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
-                // Flood until after the first probe.
+                // Receive until the donor has revalidated the certificate once.
                 for (long deadline = System.nanoTime() + 1_200_000_000; System.nanoTime() < deadline; ) {
                     assertThat(connection.receive(payload).kind()).isEqualTo(BackupConnection.DATA);
                 }
@@ -242,11 +242,11 @@ class BackupConnectionTest {
 
     @Test
     void rejectsOtherGroupOrOperatorDespiteCorrectPassword(@TempDir Path directory) throws Exception {
-        TestCa ca = new TestCa(directory, "ours");
+        TestCa ca = new TestCa(directory, "trusted-ca");
         TlsContext groupTls =
                 TlsContext.load(ca.issue("orders", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/a"));
         for (String name : List.of("ip:127.0.0.1,uri:ha-arbiter://eu/agent/other/x", "email:alice@example.org")) {
-            TlsContext outsiderTls = TlsContext.load(ca.issue("stranger", "EC", name));
+            TlsContext outsiderTls = TlsContext.load(ca.issue("outsider", "EC", name));
             try (ServerSocket listener = listen()) {
                 Future<?> donorResult = runAsDonor(
                         () -> BackupConnection.acceptRecipient(listener.accept(), SERVER, "secret", groupTls));
@@ -276,7 +276,7 @@ class BackupConnectionTest {
 
     @Test
     void tlsRequiresMutualAuthAndMatchingDonorHost(@TempDir Path directory) throws Exception {
-        TestCa ca = new TestCa(directory, "ours");
+        TestCa ca = new TestCa(directory, "trusted-ca");
         TlsContext donorTls =
                 TlsContext.load(ca.issue("donor", "EC", "ip:127.0.0.1,uri:ha-arbiter://eu/agent/orders/a"));
         TlsContext recipientTls =
@@ -299,7 +299,7 @@ class BackupConnectionTest {
             donorResult.get(10, TimeUnit.SECONDS);
         }
         TlsContext untrustedTls =
-                TlsContext.load(new TestCa(directory, "theirs").issue("stranger", "EC", "ip:127.0.0.1"));
+                TlsContext.load(new TestCa(directory, "untrusted-ca").issue("untrusted", "EC", "ip:127.0.0.1"));
         try (ServerSocket listener = listen()) {
             Future<?> donorResult =
                     runAsDonor(() -> BackupConnection.acceptRecipient(listener.accept(), SERVER, "secret", donorTls));
