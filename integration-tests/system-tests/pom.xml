@@ -67,7 +67,7 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-failsafe-plugin</artifactId>
         <configuration>
           <!-- *IT starts real servers: scripts/install-servers.sh installs them, -DskipITs=false runs these tests. -->
-          <!-- scripts/test.sh runs two classes at once, where it may: see src/test/netns-jvm/bin/java. -->
+          <!-- scripts/test.sh runs two classes in parallel if the host allows it: see src/test/netns-jvm/bin/java. -->
           <forkCount>${it.forks}</forkCount>
           <jvm>${it.java}</jvm>
           <environmentVariables><TEST_JAVA>${java.home}</TEST_JAVA></environmentVariables>
@@ -81,7 +81,7 @@
 
   <profiles>
     <profile>
-      <!-- Tests of single servers mostly wait: three classes at once, after the others, the longest first (@Order). With -Dit.test there is one run, as plugins do it. -->
+      <!-- Engine tests mostly wait, so they run after the others, three classes in parallel, longest first (@Order). -Dit.test disables this profile. -->
       <id>engines-at-once</id>
       <activation><property><name>!it.test</name></property></activation>
       <build>

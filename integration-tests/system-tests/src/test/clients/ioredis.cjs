@@ -1,7 +1,7 @@
-// An application with ioredis as it comes: node ioredis.cjs GROUP USER PASSWORD LIMIT_MILLIS SENTINEL...
+// An application with ioredis at its defaults: node ioredis.cjs GROUP USER PASSWORD TIMEOUT_MILLIS SENTINEL...
 // Sets the key on each input line, and prints one line for each: "ok" or the error.
 const Redis = require("ioredis");
-const [group, username, password, limit, ...sentinels] = process.argv.slice(2);
+const [group, username, password, timeout, ...sentinels] = process.argv.slice(2);
 const redis = new Redis({
   sentinels: sentinels.map((sentinel) => {
     const at = sentinel.lastIndexOf(":");
@@ -10,7 +10,7 @@ const redis = new Redis({
   name: group,
   username,
   password,
-  commandTimeout: Number(limit),
+  commandTimeout: Number(timeout),
 });
 let problem = "";
 redis.on("error", (error) => (problem = String(error)));

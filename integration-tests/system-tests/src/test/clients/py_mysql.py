@@ -1,6 +1,6 @@
 """An application with PyMySQL at its defaults: python3 py_mysql.py USER PASSWORD
 
-Like a pool, it keeps its connection until that is lost. Each input line is "HOST PORT ID": the current address of the write name, and a
+Like a pool, it keeps its connection until that is lost. Each input line is "HOST PORT ID": the current address of the primary's DNS name, and a
 row to insert. The response is 0 if the row was written, the server's error code if it was rejected, or -1 if the connection was lost.
 """
 

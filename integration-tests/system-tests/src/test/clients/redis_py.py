@@ -1,4 +1,4 @@
-"""An application with redis-py as it comes: python3 redis_py.py GROUP USER PASSWORD LIMIT_MILLIS SENTINEL...
+"""An application with redis-py at its defaults: python3 redis_py.py GROUP USER PASSWORD TIMEOUT_MILLIS SENTINEL...
 
 Sets the key on each input line, and prints one line for each: "ok" or the error.
 """
@@ -8,8 +8,8 @@ import sys
 import redis
 from redis.sentinel import Sentinel
 
-group, username, password, limit, *sentinels = sys.argv[1:]
-seconds = int(limit) / 1000
+group, username, password, timeout, *sentinels = sys.argv[1:]
+seconds = int(timeout) / 1000
 addresses = [(host, int(port)) for host, port in (sentinel.rsplit(":", 1) for sentinel in sentinels)]
 primary = Sentinel(addresses, socket_timeout=seconds).master_for(
     group, username=username, password=password, socket_timeout=seconds

@@ -1,4 +1,4 @@
-# The steps of DistributionUnitsIT, run as root on a booted host. There is one group for each engine. Its member "a" runs under the
+# The steps of DistributionUnitsIT, run as root in the systemd container. There is one group for each engine. Its member "a" runs under the
 # distribution's unit, and every agent under ha-agent@.service with the drop-in of docs/how-to/install.md.
 # Needs MYSQLD (the server's program) and ES_HOME.
 set -eEu
@@ -109,7 +109,7 @@ SQL
 
 set_up_mariadb() {
   cp $samples/mariadb-fenced.cnf /etc/mysql/mariadb.conf.d/90-ha-arbiter.cnf
-  printf '[mariadbd]\nserver_id=1\nlog_bin=binlog\nsecure_file_priv=/usr/share\n' >/etc/mysql/mariadb.conf.d/80-own.cnf
+  printf '[mariadbd]\nserver_id=1\nlog_bin=binlog\nsecure_file_priv=/usr/share\n' >/etc/mysql/mariadb.conf.d/80-test.cnf
   systemctl stop mariadb.socket mariadb
   cp -a /var/lib/mysql /var/lib/mariadb-b
   systemctl start mariadb.socket mariadb

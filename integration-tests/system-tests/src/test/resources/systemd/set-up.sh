@@ -1,10 +1,10 @@
-# A master and the agent of one MariaDB server, as docs/tutorials/first-mysql-group.md and docs/how-to/install.md say; run as root on a booted host.
+# Installs a master and one MariaDB agent, following docs/tutorials/first-mysql-group.md and docs/how-to/install.md. Run as root in the systemd container.
 set -eu
 dpkg --install /srv/*.deb
 samples=/etc/ha-arbiter/samples
 
 cp $samples/mariadb-fenced.cnf /etc/mysql/mariadb.conf.d/90-ha-arbiter.cnf
-printf '[mariadbd]\nserver_id=1\nlog_bin=binlog\nsecure_file_priv=/usr/share\n' >/etc/mysql/mariadb.conf.d/80-own.cnf
+printf '[mariadbd]\nserver_id=1\nlog_bin=binlog\nsecure_file_priv=/usr/share\n' >/etc/mysql/mariadb.conf.d/80-test.cnf
 systemctl restart mariadb
 mariadb <<SQL
 CREATE USER 'ha_agent'@'localhost' IDENTIFIED BY 'agent-secret';
@@ -19,7 +19,7 @@ CREATE USER 'app'@'localhost' IDENTIFIED BY 'app';
 GRANT SELECT, INSERT ON app.* TO 'app'@'localhost';
 SQL
 
-# A longer lease than the profile's: on a machine that is busy with tests Java takes seconds to start.
+# A longer lease than the profile's: on a busy test machine, the JVM takes seconds to start.
 cat >/etc/ha-arbiter/ha-master.yaml <<YAML
 cluster-id: members-eu
 name: m1
@@ -46,9 +46,9 @@ server:
   credentials-file: /etc/ha-arbiter/agent-credentials.yaml
   replication-credentials-file: /etc/ha-arbiter/replication-credentials.yaml
 YAML
-# For the same reason a watchdog that waits for longer than the unit's.
+# For the same reason, a longer watchdog timeout than the unit's.
 mkdir -p /etc/systemd/system/ha-agent@.service.d
-printf '[Service]\nWatchdogSec=3s\n' >/etc/systemd/system/ha-agent@.service.d/patient.conf
+printf '[Service]\nWatchdogSec=3s\n' >/etc/systemd/system/ha-agent@.service.d/watchdog.conf
 systemctl daemon-reload
 printf 'user: ha_agent\npassword: agent-secret\n' >/etc/ha-arbiter/agent-credentials.yaml
 printf 'user: repl\npassword: replication-secret\n' >/etc/ha-arbiter/replication-credentials.yaml

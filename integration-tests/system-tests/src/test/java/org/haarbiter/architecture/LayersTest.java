@@ -14,7 +14,7 @@ import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 
-/** What may see what. docs/explanation/architecture.md says why. */
+/** The allowed dependencies between packages; see docs/explanation/architecture.md. */
 @AnalyzeClasses(
         packages = "org.haarbiter",
         importOptions = {ImportOption.DoNotIncludeTests.class, LayersTest.DoNotIncludeTestJars.class})

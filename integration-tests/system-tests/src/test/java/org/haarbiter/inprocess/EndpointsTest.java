@@ -44,7 +44,7 @@ class EndpointsTest {
         arbiter = new MemoryArbiter(directory, new Timing(100, 1_500, 3_000, 500, 10, 250, 1_500, 2, 1_000), 3);
         arbiter.startMasters();
         arbiter.command(new AdminCommand.SetEndpoints(
-                "shop", CommandArguments.toSpec(initialGroup()), "ann", "the shop's front"));
+                "shop", CommandArguments.toSpec(initialGroup()), "ann", "shop frontend"));
     }
 
     @AfterEach
@@ -104,7 +104,7 @@ class EndpointsTest {
 
     private void awaitServed(List<String> masters, String... endpoints) {
         arbiter.await(
-                "DNS to resolve to " + List.of(endpoints) + " by the log of each of " + masters,
+                "the served endpoints to be " + List.of(endpoints) + " on " + masters,
                 () -> masters.stream()
                         .allMatch(master -> shopGroup(master).served().equals(new TreeSet<>(List.of(endpoints)))));
     }

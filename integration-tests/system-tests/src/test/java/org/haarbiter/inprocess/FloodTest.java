@@ -114,7 +114,7 @@ class FloodTest {
             arbiter.startAgents("a", "b", "c");
             String primary = arbiter.awaitPrimary();
             String leader = arbiter.awaitLeader();
-            byte[] clientHello = clientHello(TlsContext.load(ca.issue("nobody", "EC", "ip:127.66.0.1")));
+            byte[] clientHello = clientHello(TlsContext.load(ca.issue("attacker", "EC", "ip:127.66.0.1")));
             AtomicInteger handshakes = new AtomicInteger();
             for (String master : List.of("m1", "m2", "m3")) {
                 var ports = arbiter.addresses(master);
@@ -129,9 +129,9 @@ class FloodTest {
             arbiter.awaitPrimary(primary);
             System.out.println("flood of " + perSecond + " handshakes a second: a dead primary was replaced after "
                     + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killedAt)
-                    + " ms; refused by the leader: agents "
-                    + arbiter.rejectedCount(leader, "agents", "rate") + " rate, raft "
-                    + arbiter.rejectedCount(leader, "raft", "rate") + " rate");
+                    + " ms; rate-limited by the leader: agent port "
+                    + arbiter.rejectedCount(leader, "agents", "rate") + ", Raft port "
+                    + arbiter.rejectedCount(leader, "raft", "rate"));
             assertThat(arbiter.errors).isEmpty();
         } finally {
             flood.shutdownNow();

@@ -70,7 +70,7 @@ class HostileAgentTest {
     private static MemberReportMessage.Builder report() {
         return MemberReportMessage.newBuilder()
                 .setGroup(MemoryArbiter.GROUP)
-                .setMember("thief")
+                .setMember("attacker")
                 .setEngine("memory")
                 .setPositionKind(PositionKindMessage.POSITION_MYSQL_GTID)
                 .setAddress(HostPortMessage.newBuilder().setHost("127.0.0.1").setPort(3_306))

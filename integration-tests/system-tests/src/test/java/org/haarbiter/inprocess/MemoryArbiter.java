@@ -246,7 +246,7 @@ final class MemoryArbiter implements AutoCloseable {
 
     /** Submits the command, and retries while the group is not steady or there is no leader. */
     void command(AdminCommand command) {
-        await("to be accepted: " + command, () -> trySubmit(command));
+        await("the leader to accept " + command, () -> trySubmit(command));
     }
 
     private boolean trySubmit(AdminCommand command) {

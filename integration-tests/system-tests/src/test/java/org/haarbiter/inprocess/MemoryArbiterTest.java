@@ -120,7 +120,7 @@ class MemoryArbiterTest {
         List<String> acknowledged = write("a", 20);
         arbiter.command(new AdminCommand.Fence(MemoryArbiter.GROUP, "b", 0, "me@here", "its disk is replaced"));
         arbiter.await(
-                "it to stop counting", () -> eventKinds(arbiter.awaitLeader()).contains("member-out-of-sync"));
+                "b to be out of sync", () -> eventKinds(arbiter.awaitLeader()).contains("member-out-of-sync"));
         acknowledged.addAll(write("a", 20));
         assertThat(arbiter.server("b").payloads()).hasSizeLessThan(acknowledged.size());
         arbiter.server("a").kill();
@@ -129,7 +129,7 @@ class MemoryArbiterTest {
         assertThat(arbiter.server(newPrimary).payloads()).containsAll(acknowledged);
         arbiter.command(new AdminCommand.Unfence(MemoryArbiter.GROUP, "b", "me@here", "it has a new disk"));
         arbiter.await(
-                "it to replicate again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
+                "b to replicate again", () -> arbiter.server("b").payloads().containsAll(acknowledged));
     }
 
     private List<String> eventKinds(String master) {

@@ -83,7 +83,7 @@ class ElasticsearchEngineIT {
                 assertThat(await(engine, obs -> hasTransientSettings(node)).instance())
                         .isEqualTo(instance);
                 assertThat(configuration(node).path("indices"))
-                        .as("after the start of the shards")
+                        .as("after the shards have started")
                         .isEqualTo(original.path("indices"));
                 requestOk(cluster, "DELETE", "/other,app-writes-0", "");
                 JsonNode fencedIndices = configuration(node).path("indices");

@@ -400,15 +400,15 @@ abstract class EngineContract<S extends DatabaseServer> {
                         }
                     })
                     .isInstanceOf(ClientException.class);
-            Observation full = node.await("it rejects clients", obs -> {
+            Observation full = node.await("state REJECTING", obs -> {
                 // The agent's own sessions come and go, so take any slot that they free.
                 connectOneMore(node, clients);
                 return obs.state() == ServerState.REJECTING;
             });
             assertThat(full.detail()).contains(connectionsSetting() + " is 20");
-            // An agent that starts now names the limit too, whether or not it gets a connection.
+            // An agent that starts now reports the limit too, whether or not it gets a connection.
             try (EngineNode<S> newAgent = newNode(node.server, TestAccount.AGENT.password())) {
-                newAgent.await("the limit as the cause", obs -> {
+                newAgent.await("state REJECTING due to the connection limit", obs -> {
                     connectOneMore(node, clients);
                     return obs.state() == ServerState.REJECTING && obs.detail().contains(connectionsSetting());
                 });
@@ -527,7 +527,7 @@ abstract class EngineContract<S extends DatabaseServer> {
             int acknowledged = writers.acknowledged.size();
             long start = System.nanoTime();
             fence(primary);
-            printDuration("fence with commits that wait", start, System.nanoTime());
+            printDuration("fence with waiting commits", start, System.nanoTime());
             writers.awaitStopped();
             assertThat(writers.acknowledged).hasSize(acknowledged);
         }
@@ -598,7 +598,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         // Clients and replicas are disconnected, and none may attach before writes are enabled.
         long start = System.nanoTime();
         primary.engine.promote(new PromoteRequest(1, "", requiredAcks()), () -> true, EngineNode.TIMEOUT);
-        printDuration("enabling writes again with commits that wait", start, System.nanoTime());
+        printDuration("enabling writes again with waiting commits", start, System.nanoTime());
         // This releases the waiting commits, and with them any read-only change of a fence that was queued behind them.
         replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
         awaitReplicating(replica, primary);
@@ -669,7 +669,7 @@ abstract class EngineContract<S extends DatabaseServer> {
         String target = drained.received();
         assertThat(target).isEqualTo(first.probe().received());
         second.await(
-                "having all transactions", o -> position(second, o.received()).covers(position(second, target)));
+                "receipt of all transactions", o -> position(second, o.received()).covers(position(second, target)));
         assertThat(second.probe().receiving()).isTrue();
         assertThatThrownBy(() -> second.engine.promote(
                         new PromoteRequest(2, target, requiredAcks()), () -> false, EngineNode.TIMEOUT))
@@ -873,7 +873,7 @@ abstract class EngineContract<S extends DatabaseServer> {
                             LockSupport.parkNanos(20_000_000);
                         }
                     },
-                    "looking");
+                    "prober");
             thread.start();
         }
 
@@ -900,7 +900,7 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     /** Creates a new engine for the same server. The restarted agent must still know that the rebuild failed. */
     private EngineNode<S> restartAgentAfterFailedRebuild(EngineNode<S> oldPrimary, EngineNode<S> donor) {
-        Observation after = oldPrimary.await("a probe that confirms it", Observation::rebuilding);
+        Observation after = oldPrimary.await("the incomplete rebuild", Observation::rebuilding);
         assertThat(after.problems().get(0))
                 .returns(ProblemCode.REBUILD_INCOMPLETE, Problem::code)
                 .asString()

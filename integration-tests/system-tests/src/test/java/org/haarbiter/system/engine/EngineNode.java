@@ -51,7 +51,7 @@ final class EngineNode<S extends DatabaseServer> implements AutoCloseable {
 
     /** A probe that times out repeats the previous observation, which may predate the command being awaited. */
     Observation await(String description, Predicate<Observation> condition) {
-        return Polling.await(description + " of " + server, TIMEOUT)
+        return Polling.await(server + ": " + description, TIMEOUT)
                 .pollInterval(Duration.ofMillis(1))
                 .until(
                         () -> observe(POLL_PROBE_TIMEOUT),

@@ -96,7 +96,7 @@ class MariadbEngineIT extends SqlContract {
         }
     }
 
-    /** Like systemd, it keeps the listening sockets and starts the server when a connection waits. It prints each server's pid. */
+    /** Emulates systemd socket activation: starts the server when a client connects, and prints its pid. */
     private static final String ACTIVATOR = """
             import os, select, socket, sys
             path, host, port, program, configuration = sys.argv[1:]
@@ -146,7 +146,7 @@ class MariadbEngineIT extends SqlContract {
             assertThat(activator.children())
                     .as("servers that the agent has started")
                     .isEmpty();
-            // A client starts the server. After a crash, that needs the agent to have spared the shared TCP listener.
+            // A client starts the server. After a crash, this works only if the agent left the shared TCP listener open.
             new Socket(server.address().host(), server.address().port()).close();
             long pid = Long.parseLong(activator.inputReader().readLine());
             ProcessHandle process = ProcessHandle.of(pid).orElseThrow();
@@ -155,8 +155,8 @@ class MariadbEngineIT extends SqlContract {
                 return obs.state() == ServerState.RUNNING;
             });
             assertThat(running.instance()).contains("/" + pid + "/");
-            // The agent opens its last session to read the configuration. One that is still queued at the exit would
-            // start the server.
+            // The agent opens its last session to read the configuration. A connection that is still queued when the
+            // server exits would restart it.
             node.await(
                     "the configuration",
                     obs -> !obs.eligibility().config().settings().isEmpty());
@@ -284,7 +284,7 @@ class MariadbEngineIT extends SqlContract {
         replica.await("the second row", obs -> rows(replica).contains(2L));
         source.write(3);
         replica.await("the third row", obs -> rows(replica).contains(3L));
-        replica.await("strict again", obs -> isGtidStrict(replica));
+        replica.await("restored gtid_strict_mode", obs -> isGtidStrict(replica));
 
         replica.server.executeAsRoot("INSERT INTO app.writes VALUES (77)");
         source.write(4);
@@ -315,12 +315,12 @@ class MariadbEngineIT extends SqlContract {
         replica.server.executeAsRoot("STOP SLAVE");
         CompletableFuture<Void> write =
                 CompletableFuture.runAsync(() -> execute(primary, "INSERT INTO app.writes VALUES (1)"));
-        primary.await("a commit that waits", obs -> obs.waitingMillis() > 0);
+        primary.await("a waiting commit", obs -> obs.waitingMillis() > 0);
         primary.await(
                 "the dump thread's exit",
                 obs -> query(primary, stuckThreadsQuery).equals("0"));
         primary.await("no sync replica connected", obs -> obs.syncReplicas() == 0);
-        assertThat(write).as("the agent has acknowledged nothing").isNotDone();
+        assertThat(write).as("the commit still waits for a replica").isNotDone();
 
         replica.server.executeAsRoot("START SLAVE");
         primary.await("the commit", obs -> write.isDone());
@@ -386,13 +386,13 @@ class MariadbEngineIT extends SqlContract {
             statement.execute("LOCK TABLES app.writes READ");
             source.server.kill9();
             replica.engine.seal(EngineNode.TIMEOUT);
-            replica.await("all kept", obs -> obs.received().equals(sourcePosition));
+            replica.await("unchanged received position", obs -> obs.received().equals(sourcePosition));
             replica.close();
             newAgent = newNode(replica.server, TestAccount.AGENT.password());
             nodes.set(1, newAgent);
             newAgent.awaitState(ServerState.RUNNING);
             newAgent.engine.seal(EngineNode.TIMEOUT);
-            newAgent.await("all kept by the next agent", obs -> obs.received().equals(sourcePosition));
+            newAgent.await("unchanged received position after an agent restart", obs -> obs.received().equals(sourcePosition));
         }
         newAgent.engine.promote(new PromoteRequest(2, sourcePosition, 0), () -> true, EngineNode.TIMEOUT);
         assertThat(rows(newAgent)).containsExactlyInAnyOrder(1L, 2L);
@@ -530,7 +530,7 @@ class MariadbEngineIT extends SqlContract {
 
     @Test
     void rootAgentRebuildsAsServerUser() throws Exception {
-        RootPrivileges.assumeRoot("have two users");
+        RootPrivileges.assumeRoot("run the agent and the server as different users");
         startDivergedGroup();
         EngineNode<SqlServer> oldPrimary = nodes.get(0);
         Path data = oldPrimary.server.dataDir();
@@ -556,7 +556,7 @@ class MariadbEngineIT extends SqlContract {
         EngineNode<SqlServer> oldPrimary = nodes.get(0);
         EngineNode<SqlServer> donor = nodes.get(1);
         // Make the donor appear larger than any disk.
-        Path sparseFile = donor.server.dataDir().resolve("undo-pretended");
+        Path sparseFile = donor.server.dataDir().resolve("undo-fake");
         try (RandomAccessFile file = new RandomAccessFile(sparseFile.toFile(), "rw")) {
             file.setLength(1L << 43);
         }

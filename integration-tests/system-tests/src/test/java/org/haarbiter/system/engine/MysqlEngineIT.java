@@ -61,7 +61,7 @@ class MysqlEngineIT extends SqlContract {
         Matcher statement = Pattern.compile("(?m)^ExecStop=.* -e \"(.*)\"$").matcher(unit);
         assertThat(statement.find()).isTrue();
         try (ConcurrentWriters<SqlServer> writers = new ConcurrentWriters<>(primary, 4, 1)) {
-            primary.await("commits wait", obs -> obs.waitingMillis() > 0);
+            primary.await("waiting commits", obs -> obs.waitingMillis() > 0);
             primary.server.executeAsRoot(statement.group(1));
             primary.server.terminate();
             primary.server.awaitExit(EngineNode.TIMEOUT);

@@ -190,7 +190,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                     new PromoteRequest(2, oldPrimary.probe().received(), 0), () -> true, EngineNode.TIMEOUT);
             oldPrimary.engine.follow(new FollowRequest(newPrimary.server.address(), true), EngineNode.TIMEOUT);
             oldPrimary.await(
-                    "the return through the cached name", obs -> write(commands).contains("READONLY"));
+                    "a reconnect to the cached address", obs -> write(commands).contains("READONLY"));
             cachedAddress.set(newPrimary.server.address());
             assertThat(write(commands)).contains("READONLY");
 
@@ -547,7 +547,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         }
     }
 
-    /** The next primary would reject these clients. */
+    /** After a promotion, a replica with different accounts would reject the primary's clients. */
     @Test
     void reportsAccountAndConfigurationDrift() throws Exception {
         startNodes(2);
@@ -593,7 +593,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
 
     static ConfigSnapshot awaitConfig(EngineNode<RedisServer> node) throws Exception {
         return node.await(
-                        "its configuration",
+                        "a configuration snapshot",
                         obs -> !obs.eligibility().config().settings().isEmpty())
                 .eligibility()
                 .config();
@@ -625,7 +625,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         assertThat(after.eligibility().lostMillis()).isEqualTo(kept ? 0 : -1);
         Observation checked = nodes.get(1)
                 .await(
-                        "its configuration",
+                        "a configuration snapshot",
                         obs -> !obs.eligibility().config().settings().isEmpty());
         assertThat(checked.priority()).isEqualTo(kept ? Observation.DEFAULT_PRIORITY : Observation.LAST_PRIORITY);
         assertThat(checked.problems().stream()
@@ -633,10 +633,10 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 .hasSize(kept ? 0 : 1)
                 .allMatch(problem -> problem.remedy().contains("'" + RedisServer.DEFAULT_USER_ACL + "' into "));
 
-        // A full resync transfers them.
+        // A full resync restores any dropped rows.
         startReplication();
         awaitRow(nodes.get(1), 4);
-        nodes.get(1).await("after the fix", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
+        nodes.get(1).await("the default priority", obs -> obs.priority() == Observation.DEFAULT_PRIORITY);
     }
 
     /**
@@ -720,7 +720,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         return replica.awaitState(ServerState.RUNNING);
     }
 
-    /** The server offers the agent reasons to intervene: unsafe settings, a connected client, and a FAILOVER that never finishes. */
+    /** After adoption, the agent would act on these: unsafe settings, a connected client, and a stuck FAILOVER. */
     @Test
     void nothingIsChangedBeforeAdoption() throws Exception {
         startLosslessGroup(2);
@@ -730,7 +730,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         replica.server.configSet("replica-announce-ip", "127.255.255.1");
         replica.engine.seal(EngineNode.TIMEOUT);
         startReplication();
-        nodes.get(0).await("its replica", obs -> obs.syncReplicas() == 1);
+        nodes.get(0).await("a sync replica", obs -> obs.syncReplicas() == 1);
         nodes.remove(0).close();
         try (Jedis root = server.connect(TestAccount.ROOT)) {
             root.configSet("replica-read-only", "no");

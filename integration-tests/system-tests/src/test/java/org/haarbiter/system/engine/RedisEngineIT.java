@@ -49,7 +49,7 @@ import redis.clients.jedis.Protocol;
 import redis.clients.jedis.args.ClientPauseMode;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** What does not depend on the server's version runs on the distribution's Redis only. */
+/** Version-independent tests, which run on the distribution's Redis only. */
 @Tag("servers")
 class RedisEngineIT extends RedisContract {
     @Override
@@ -169,7 +169,7 @@ class RedisEngineIT extends RedisContract {
         }
         EngineNode<RedisServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.add(newAgent);
-        assertThat(newAgent.await("obstacles", o -> !o.eligibility().blockers().isEmpty())
+        assertThat(newAgent.await("promotion blockers", o -> !o.eligibility().blockers().isEmpty())
                         .eligibility()
                         .blockers())
                 .allMatch(problem -> problem.code() == ProblemCode.MISSING_PRIVILEGES)
@@ -539,7 +539,7 @@ class RedisEngineIT extends RedisContract {
 
         replica.configSet("tls-replication", "yes");
         assertThat(captureHandshake(new ServerSocket(0, 1, loopback), replica)).doesNotContain("AUTH", password);
-        TlsSettings untrustedCert = new TestCa(workDir.resolve("tls"), "stranger").issue("thief", "EC", "ip:127.0.0.1");
+        TlsSettings untrustedCert = new TestCa(workDir.resolve("tls"), "untrusted").issue("attacker", "EC", "ip:127.0.0.1");
         assertThat(captureHandshake(listenWithTls(untrustedCert), replica)).isEmpty();
         TlsSettings otherHostCert = ca.issue("other", "EC", "ip:10.9.9.9");
         assertThat(captureHandshake(listenWithTls(otherHostCert), replica))
@@ -607,7 +607,7 @@ class RedisEngineIT extends RedisContract {
         assertThat(tlsNode.probe().writable()).isFalse();
 
         // A certificate for another host, or from another CA, is not trusted.
-        TestCa otherCa = new TestCa(workDir.resolve("tls"), "stranger");
+        TestCa otherCa = new TestCa(workDir.resolve("tls"), "untrusted");
         EngineNode<RedisServer> otherCaNode = newNode(
                 server,
                 new RedisEngine(settings(

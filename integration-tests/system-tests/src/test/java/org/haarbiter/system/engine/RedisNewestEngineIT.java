@@ -34,7 +34,7 @@ class RedisNewestEngineIT extends RedisContract {
         donor.server.configSet("repl-rdb-channel", "yes");
         fill(donor.server);
         slowDownRebuild(oldPrimary, donor);
-        // Its agent would also reset the child's connection if the donor took more than 15 ms to exit.
+        // The donor's agent would also reset the child's connection if the donor took more than 15 ms to exit.
         donor.engine.close();
         AtomicBoolean killed = new AtomicBoolean();
         oldPrimary.engine.rebuild(

@@ -248,7 +248,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         verifying.awaitState(ServerState.RUNNING);
         verifying.engine.follow(new FollowRequest(group.servers().get(2).address(), false), EngineNode.TIMEOUT);
         verifying.await(
-                "the message is rejected",
+                "a TLS error in Last_IO_Error",
                 obs -> !obs.receiving()
                         && replicaStatus(replica, "Last_IO_Error").contains("SSL"));
         EngineNode<SqlServer> source = newNode(group.servers().get(0), TestAccount.AGENT.password());
@@ -414,7 +414,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         awaitRow(replica, 1);
         replica.server.executeAsRoot(setDelaySql(3_600).toArray(new String[0]));
         awaitProblem(replica, ProblemCode.DELAYED_REPLICA, "3600 s");
-        replica.await("promoted last", obs -> obs.priority() == Observation.LAST_PRIORITY);
+        replica.await("the lowest priority", obs -> obs.priority() == Observation.LAST_PRIORITY);
         replica.await("receiving", Observation::receiving);
         primary.await("a sync replica", obs -> obs.syncReplicas() == 1);
         for (int id = 2; id <= 5; id++) {
@@ -539,7 +539,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 // On an overloaded machine, MariaDB 10.11 sometimes recovers its latest row without that transaction's
                 // GTID. The masters then promote the replica, which has both, because this server could not continue as
                 // its source.
-                assertThat(primary.engine).as("MySQL keeps both").isInstanceOf(MariadbEngine.class);
+                assertThat(primary.engine).as("only MariaDB can recover a row without its GTID").isInstanceOf(MariadbEngine.class);
                 return;
             }
             primary.engine.promote(new PromoteRequest(1 + id, "", 0), () -> true, EngineNode.TIMEOUT);
@@ -682,7 +682,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
             follow(oldPrimary, newPrimary);
             assertThat(oldPrimary.engine.disconnectClients(EngineNode.TIMEOUT)).isPositive();
             oldPrimary.await(
-                    "the pool's return through the cached name", obs -> writeThrough(pool, 2) == READ_ONLY_ERROR);
+                    "the pool's reconnect to the cached address", obs -> writeThrough(pool, 2) == READ_ONLY_ERROR);
             assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
                     .isEqualTo(-1);
             assertThat(python.write(Objects.requireNonNull(cachedServer.get()).address(), 4))
@@ -1003,7 +1003,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                     }
                 });
             }
-            primary.await("commits wait", obs -> obs.waitingMillis() > 0);
+            primary.await("waiting commits", obs -> obs.waitingMillis() > 0);
             replica.engine.rebuild(primary.server.address(), (stage, copied, total) -> {}, REBUILD_TIMEOUT);
             assertThat(prober.thread.isAlive()).isTrue();
             assertThat(acknowledged).isEmpty();
@@ -1186,7 +1186,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     private static void verifyReplicates(EngineNode<SqlServer> from, EngineNode<SqlServer> to, long id)
             throws ClientException {
         from.write(id);
-        to.await("row " + id + " from elsewhere", obs -> rows(to).contains(id));
+        to.await("row " + id + " from the unmanaged channel", obs -> rows(to).contains(id));
     }
 
     @Test
@@ -1217,7 +1217,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         for (int i = 0; i < 3; i++) {
             replica.engine.follow(new FollowRequest(source.server.address(), true), EngineNode.TIMEOUT);
             long until = System.nanoTime() + 500_000_000L;
-            replica.await("half a second", o -> {
+            replica.await("500 ms without receiving", o -> {
                 assertThat(o.receiving()).isFalse();
                 return System.nanoTime() - until > 0;
             });

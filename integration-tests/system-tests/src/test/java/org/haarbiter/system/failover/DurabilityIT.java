@@ -209,7 +209,7 @@ class DurabilityIT {
             load.awaitAcknowledged(load.history().ids().size() + WRITES_PER_SECOND, TIMEOUT);
 
             long epoch = cluster.api()
-                    .await(TestCluster.GROUP, "is there", TIMEOUT, g -> true)
+                    .await(TestCluster.GROUP, "exists", TIMEOUT, g -> true)
                     .epoch();
             primary.kill9();
             cluster.api()
@@ -224,7 +224,7 @@ class DurabilityIT {
             for (SqlServer replica : replicas) {
                 replica.awaitReady(TIMEOUT);
             }
-            GroupView unchanged = cluster.api().await(TestCluster.GROUP, "is there", TIMEOUT, g -> true);
+            GroupView unchanged = cluster.api().await(TestCluster.GROUP, "exists", TIMEOUT, g -> true);
             assertThat(unchanged.primary()).isEqualTo(primary.name());
             assertThat(unchanged.epoch()).isEqualTo(epoch);
             primary.restart();
@@ -274,7 +274,7 @@ class DurabilityIT {
         cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "has another primary",
+                        "has a new primary",
                         TIMEOUT,
                         g -> !g.primary().equals(oldPrimary.name()) && g.phase().equals("steady"));
         oldPrimary.restart();

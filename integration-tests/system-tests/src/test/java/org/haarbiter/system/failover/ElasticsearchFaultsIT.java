@@ -86,7 +86,7 @@ class ElasticsearchFaultsIT {
                 "");
         try (TestCluster cluster = TestCluster.open(spec)) {
             ElasticsearchCluster first = awaitRecovered(cluster);
-            logProgress("the clusters are there");
+            logProgress("the clusters are ready");
 
             verifyNodeFaultCausesNoFailover(cluster, first, "hung", ElasticsearchNode::freeze, ElasticsearchNode::thaw);
             awaitRecovered(cluster);
@@ -143,7 +143,7 @@ class ElasticsearchFaultsIT {
             if (node.isAlive()) {
                 await(
                         testCluster,
-                        "has the node back",
+                        "has the node in DNS again",
                         g -> !hasProblem(g, cluster, message) && isDnsServed(g) && dnsContains(g, node));
             }
             System.out.printf(
@@ -273,14 +273,14 @@ class ElasticsearchFaultsIT {
             outside.awaitAcknowledged(outside.history().ids().size() + 5 * WRITES, TIMEOUT);
             System.out.printf(
                     Locale.ROOT,
-                    "ELASTICSEARCH: the site is cut off: %.0f ms without writes outside, the last one inside after %.0f ms, the first outside after %.0f ms%n",
+                    "ELASTICSEARCH: site partition: outage %.0f ms, last write in the isolated site after %.0f ms, first write in the other site after %.0f ms%n",
                     outage.durationMillis(),
                     lastAckMillis(inside, partitionedAt),
                     outage.firstNewMillis());
             testCluster.topology().network().healAll();
             inside.awaitAcknowledged(inside.history().ids().size() + WRITES, TIMEOUT);
         }
-        checkHistory(testCluster, "the site is cut off", cluster, List.of(outside, inside));
+        checkHistory(testCluster, "site partition", cluster, List.of(outside, inside));
     }
 
     private static double lastAckMillis(WriteWorkload load, long since) {
@@ -331,7 +331,7 @@ class ElasticsearchFaultsIT {
     }
 
     private static GroupView currentGroup(TestCluster cluster) {
-        return await(cluster, "is there", group -> true);
+        return await(cluster, "exists", group -> true);
     }
 
     private static GroupView await(TestCluster cluster, String description, Predicate<GroupView> condition) {

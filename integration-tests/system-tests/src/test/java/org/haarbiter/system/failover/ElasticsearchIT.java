@@ -136,7 +136,7 @@ class ElasticsearchIT {
                 .api()
                 .await(
                         TestCluster.GROUP,
-                        name + " leads to " + expected,
+                        "resolves " + name + " to " + expected,
                         TIMEOUT,
                         group -> group.dns().state().equals("served")
                                 && group.dns().desired().stream()
@@ -159,7 +159,7 @@ class ElasticsearchIT {
     }
 
     private static GroupView currentGroup(TestCluster cluster) {
-        return cluster.api().await(TestCluster.GROUP, "is there", TIMEOUT, group -> true);
+        return cluster.api().await(TestCluster.GROUP, "exists", TIMEOUT, group -> true);
     }
 
     private static void assertLossless(FailoverRun.Result result) {

@@ -151,7 +151,7 @@ class MastersIT {
         String follower = follower(cluster.masters().awaitLeader(TIMEOUT));
         cluster.master(follower).freeze();
         // Longer than several election timeouts, so that all its timers have expired when it resumes.
-        awaitStatus("is 3 s older", TIMEOUT, afterMillis(3_000));
+        awaitStatus("is available after 3 s", TIMEOUT, afterMillis(3_000));
         cluster.master(follower).thaw();
         awaitCaughtUp(follower);
         assertNoSwitch();
@@ -286,7 +286,7 @@ class MastersIT {
     }
 
     private void assertOtherMastersContinue() throws IOException, InterruptedException {
-        pauseAndResume("four masters still decide");
+        pauseAndResume("quorum check with four masters");
         assertThat(cluster.masters().awaitLeader(TIMEOUT)).isNotEqualTo("m2");
         assertNoSwitch();
     }
@@ -296,7 +296,7 @@ class MastersIT {
         hactl("resume", "--fleet", "--reason", reason);
     }
 
-    /** On a busy machine Raft may abort a membership change after a second or two, so retry as an operator would. */
+    /** Retries, because a command can fail on a busy machine. */
     private static void hactl(String... arguments) throws IOException, InterruptedException {
         Polling.await("hactl " + String.join(" ", arguments) + " succeeds", TIMEOUT)
                 .until(() -> HactlRunner.run(cluster, arguments) == 0);
@@ -314,7 +314,7 @@ class MastersIT {
     }
 
     private static GroupView group() {
-        return cluster.api().await(TestCluster.GROUP, "is known", TIMEOUT, g -> true);
+        return cluster.api().await(TestCluster.GROUP, "exists", TIMEOUT, g -> true);
     }
 
     private static List<SwitchView> switches() {

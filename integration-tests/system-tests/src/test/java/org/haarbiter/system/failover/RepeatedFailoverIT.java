@@ -58,7 +58,7 @@ class RepeatedFailoverIT {
             GroupView waiting = cluster.api()
                     .await(
                             TestCluster.GROUP,
-                            "waits before it fails over again",
+                            "reports the failover cooldown",
                             TIMEOUT,
                             g -> g.problems().stream()
                                     .anyMatch(p -> p.code() == ProblemCode.FAILOVER_BLOCKED

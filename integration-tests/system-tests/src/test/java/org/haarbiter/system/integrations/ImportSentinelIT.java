@@ -226,7 +226,7 @@ class ImportSentinelIT {
         GroupView waiting = cluster.api()
                 .await(
                         CACHE,
-                        "misses one agent only",
+                        "has exactly one pending member",
                         TIMEOUT,
                         group -> group.registration() != null
                                 && group.registration()
@@ -259,8 +259,8 @@ class ImportSentinelIT {
 
     private static void failOver(TestCluster cluster, ReplicatedGroup<RedisServer> cache) throws Exception {
         cluster.api().awaitRecovered(CACHE, MEMBERS, TIMEOUT);
-        GroupView before = cluster.api().await(CACHE, "is there", TIMEOUT, group -> true);
-        // On a busy machine it may have failed over already.
+        GroupView before = cluster.api().await(CACHE, "exists", TIMEOUT, group -> true);
+        // On a busy machine the group may have failed over already.
         RedisServer primary = cache.servers().stream()
                 .filter(server -> before.primary().equals(memberName(server.address())))
                 .findFirst()

@@ -42,8 +42,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * The embedded DNS server with a BIND secondary, HAProxy, and Prometheus with its Alertmanager observe one MariaDB group through one
- * failover and one loss of the quorum. The tests share the cluster and run in order.
+ * Tests embedded DNS (with a BIND secondary), HAProxy, Prometheus and Alertmanager against a MariaDB group during a
+ * failover and a quorum loss. The tests share the cluster and run in order.
  */
 @Tag("servers")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -147,7 +147,7 @@ class IntegrationsIT {
     @Order(5)
     void everyDnsServerServesManualRecord() throws Exception {
         CommandOutput result = HactlRunner.capture(
-                cluster, "dns", "set", "mail", "A", "10.0.0.9", "--reason", "the relay", "--ttl", "30");
+                cluster, "dns", "set", "mail", "A", "10.0.0.9", "--reason", "mail relay", "--ttl", "30");
         assertThat(result.exitCode()).as(result.combined()).isZero();
         awaitOnAllServers(cluster, "mail." + TestCluster.ZONE, "A", "10.0.0.9");
         assertThat(HactlRunner.capture(cluster, "dns", "set", "orders-rw", "MX", "10 x", "--reason", "no")
@@ -222,7 +222,7 @@ class IntegrationsIT {
                     "--file",
                     file.toString(),
                     "--reason",
-                    "the shop's front");
+                    "shop frontend");
             String name = "shop." + TestCluster.ZONE;
             awaitOnAllServers(cluster, name, "A", shopAddress(1), shopAddress(2), shopAddress(3));
             Objects.requireNonNull(servers.get(shopAddress(2))).stop(0);
@@ -326,7 +326,7 @@ class IntegrationsIT {
         assertThat(DnsQuery.query(survivorDns, cluster.dns().writeName(), "A")).containsExactly(primary);
         prometheus.awaitAlert("/sms", "ArbiterNoLeader");
 
-        // It restarts without a quorum, so it cannot know whether its state on disk is current.
+        // The survivor restarts without a quorum, so it cannot know whether its state on disk is current.
         ChildProcess restarted = cluster.master(survivor);
         restarted.kill9();
         restarted.awaitExit(TIMEOUT);
@@ -352,7 +352,7 @@ class IntegrationsIT {
     }
 
     private static void awaitServfail(HostPort server, String name) {
-        await(server + " says SERVFAIL", () -> {
+        await(server + " returns SERVFAIL", () -> {
             try {
                 DnsQuery.query(server, name, "A");
                 return false;
@@ -367,7 +367,7 @@ class IntegrationsIT {
         servers.add(cluster.dns().server().address());
         for (HostPort server : servers) {
             await(
-                    server + " says " + List.of(values) + " of " + name,
+                    server + " returns " + List.of(values) + " for " + name,
                     () -> sorted(DnsQuery.query(server, name, type)).equals(List.of(values)));
         }
     }

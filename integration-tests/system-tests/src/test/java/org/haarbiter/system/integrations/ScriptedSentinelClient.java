@@ -64,7 +64,7 @@ final class ScriptedSentinelClient implements SentinelClient {
         keys.flush();
         String response = responses.readLine();
         if (!"ok".equals(response)) {
-            throw new IOException(response == null ? "the script has ended" : response);
+            throw new IOException(response == null ? "the script has exited" : response);
         }
     }
 

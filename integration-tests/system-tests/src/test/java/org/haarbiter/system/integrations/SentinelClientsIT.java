@@ -167,7 +167,7 @@ class SentinelClientsIT {
                             .hasSizeGreaterThanOrEqualTo(connections.size()));
             System.out.printf(
                     Locale.ROOT,
-                    "'%s' came %s ms after its entry was proposed%n",
+                    "'%s' arrived %s ms after the leader proposed switch-completed%n",
                     message,
                     notificationsWith(message).stream()
                             .map(n -> Long.toString(n.timestampMillis() - completedMillis))
@@ -230,7 +230,7 @@ class SentinelClientsIT {
                 // Read the primary only now, because starting all the clients can cause a failover.
                 DatabaseServer first = cluster.awaitPrimary(TIMEOUT);
                 long epochBefore = cluster.api()
-                        .await(TestCluster.GROUP, "is there", TIMEOUT, group -> true)
+                        .await(TestCluster.GROUP, "exists", TIMEOUT, group -> true)
                         .epoch();
                 first.kill9();
                 cluster.api()

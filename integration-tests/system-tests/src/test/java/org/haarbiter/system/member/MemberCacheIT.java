@@ -149,7 +149,7 @@ class MemberCacheIT {
         });
     }
 
-    /** Up to one second, and up to three seconds in one case of fifty. */
+    /** A random lag, in writes: up to 1 s, or up to 3 s in 2% of cases. */
     private int lag() {
         return random.nextInt((random.nextInt(50) == 0 ? 3 : 1) * WRITES_PER_SECOND);
     }

@@ -321,7 +321,7 @@ class MemberShardsIT {
         primary.freeze();
         assertThat(status(url, 1).join()).isEqualTo(503);
         primary.thaw();
-        await("the group is back", () -> status(url, 1).join() == 200);
+        await("the group serves requests again", () -> status(url, 1).join() == 200);
     }
 
     /** The cache in these settings is always down. */
@@ -346,7 +346,7 @@ class MemberShardsIT {
         first.awaitExit(TIMEOUT);
         assertThat(bindings.memberOf(BERTA)).isNull();
         await(
-                "the second one repairs it",
+                "the second process repairs the missing owner",
                 () -> !primary.queryAsRoot(
                                 "SELECT COUNT(*) FROM member_0.finding WHERE kind='missing-owner' AND repaired")
                         .equals("0"));

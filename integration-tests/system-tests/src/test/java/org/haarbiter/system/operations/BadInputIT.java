@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Invalid input and environment failures each produce a message that says what to do. */
+/** Invalid input and environment failures each produce a message with a remedy. */
 @Tag("servers")
 class BadInputIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -228,7 +228,7 @@ class BadInputIT {
                 .contains("127.0.0.1:17103", "hactl master remove m3 --reason ...");
         URI metrics =
                 URI.create("http://" + replica.address().host() + ":" + (17_400 + replica.serverId()) + "/metrics");
-        await("the agent counts two masters", () -> fetch(metrics).contains("ha_agent_masters_connected 2.0"));
+        await("the agent is connected to two masters", () -> fetch(metrics).contains("ha_agent_masters_connected 2.0"));
         // Allow many connection attempts; the agent must not log each one.
         await("five seconds have passed", () -> System.nanoTime() - start > TimeUnit.SECONDS.toNanos(5));
         assertThat(linesAboutM3(log) - before)
@@ -238,7 +238,7 @@ class BadInputIT {
         assertThat(result.exitCode()).isEqualTo(3);
         assertThat(result.combined()).contains("no master can be reached: 127.0.0.1:17303: connection refused");
         cluster.master("m3").start();
-        await("the agent counts three masters", () -> fetch(metrics).contains("ha_agent_masters_connected 3.0"));
+        await("the agent is connected to three masters", () -> fetch(metrics).contains("ha_agent_masters_connected 3.0"));
     }
 
     private static long linesAboutM3(Path file) throws IOException {

@@ -107,7 +107,7 @@ final class Browser implements AutoCloseable {
                         StaleElementReferenceException.class,
                         NoSuchElementException.class,
                         ElementNotInteractableException.class))
-                .withMessage(() -> description + "; the page says: " + text(".dialog") + text("header, main"))
+                .withMessage(() -> description + "; page text: " + text(".dialog") + text("header, main"))
                 .until(page -> condition.getAsBoolean());
     }
 

@@ -59,9 +59,9 @@ class ConsoleCommandsIT {
 
     @Test
     void eachRoleCanRunOnlyItsCommands() throws Exception {
-        Path workDir = WorkDirectories.create("ha-arbiter-console-acts-");
+        Path workDir = WorkDirectories.create("ha-arbiter-console-commands-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
-        TestCa ca = new TestCa(workDir, "ours");
+        TestCa ca = new TestCa(workDir, "trusted");
         try (browser;
                 LoopbackMasters masters = new LoopbackMasters(workDir, 3);
                 ServerSocket web = new ServerSocket(0, 10_000, InetAddress.getLoopbackAddress())) {
@@ -223,7 +223,7 @@ class ConsoleCommandsIT {
         AccessRole.byCommand().forEach((action, requiredRole) -> {
             if (requiredRole.compareTo(role) > 0) {
                 assertThat(browser.run(
-                                "return import('/console/api.js').then(its => its.request('/v1/commands', {command: arguments[0]})).then(answer => answer.status)",
+                                "return import('/console/api.js').then(api => api.request('/v1/commands', {command: arguments[0]})).then(response => response.status)",
                                 action))
                         .as("%s as %s", action, role)
                         .isEqualTo(403L);
@@ -286,10 +286,10 @@ class ConsoleCommandsIT {
      */
     private String submitViaApi(String commandJson) {
         return String.valueOf(browser.run("""
-        const act = {...%s, actor: 'another', reason: 'meanwhile'};
-        return import('/console/api.js').then(async its => {
-          const plan = await (await its.request('/v1/plans', act)).json();
-          return plan.accepted ? (await (await its.request('/v1/commands', act)).json()).message : plan.message;
+        const command = {...%s, actor: 'another', reason: 'meanwhile'};
+        return import('/console/api.js').then(async api => {
+          const plan = await (await api.request('/v1/plans', command)).json();
+          return plan.accepted ? (await (await api.request('/v1/commands', command)).json()).message : plan.message;
         })""".formatted(commandJson)));
     }
 
@@ -336,7 +336,7 @@ class ConsoleCommandsIT {
         browser.await("main td", "the-operator: a test");
         browser.assertUsable("a switch");
         assertThat(browser.printedPageCount()).as("printed pages").isEqualTo(1);
-        browser.run("navigator.clipboard.writeText = () => Promise.reject(new Error('as without HTTPS'))");
+        browser.run("navigator.clipboard.writeText = () => Promise.reject(new Error('the clipboard requires HTTPS'))");
         assertThat(copyText("Copy as Markdown"))
                 .contains("**orders, switch 7**", "- State of " + newPrimary, "| switch-completed |");
         assertThat(copyText("Copy link")).isEqualTo(ADDRESS + "/console/groups/orders/switches/7");

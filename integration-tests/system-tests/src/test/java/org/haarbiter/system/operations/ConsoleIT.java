@@ -105,7 +105,7 @@ class ConsoleIT {
                 cluster.master(followers.get(0)).kill9();
                 browser.await(".banner", "has not responded for ");
                 browser.await("h1", "the group accepted ");
-                browser.assertUsable("an old page");
+                browser.assertUsable("a page with stale data");
             }
         }
         WorkDirectories.delete(workDir);
@@ -184,12 +184,12 @@ class ConsoleIT {
             browser.await("main", "tolerates 1 more master failure");
             String server = String.valueOf(
                     browser.run(
-                            "window.stays = true; return fetch('/v1/masters?local=true').then(answer => answer.json()).then(its => its.respondingMaster)"));
+                            "window.notReloaded = true; return fetch('/v1/masters?local=true').then(response => response.json()).then(masters => masters.respondingMaster)"));
             Objects.requireNonNull(processes.get(server)).kill9();
             browser.await(".masters .unreachable", server);
             browser.await("h1", " is the leader");
             browser.await(".age", "live");
-            assertThat(browser.run("return window.stays")).as("the same page").isEqualTo(true);
+            assertThat(browser.run("return window.notReloaded")).as("the page was not reloaded").isEqualTo(true);
         }
         WorkDirectories.delete(workDir);
     }
@@ -201,9 +201,9 @@ class ConsoleIT {
     private static void verifyDnsRebindingIsRejected(Browser browser, HostPort master) {
         browser.open("http://" + FOREIGN_HOST + ":" + master.port() + "/health");
         assertThat(browser.run("""
-        const act = {method: 'POST', headers: {'X-HA-Arbiter': '1', 'X-HA-Proxy': '1'}, body: '{"command":"pause","actor":"x","reason":"x"}'};
-        const all = [fetch('/v1/status?local=true'), fetch('/v1/commands', act), fetch('/v1/plans', act)];
-        return Promise.all(all).then(answers => answers.map(each => each.status))""")).isEqualTo(List.of(403L, 403L, 403L));
+        const command = {method: 'POST', headers: {'X-HA-Arbiter': '1', 'X-HA-Proxy': '1'}, body: '{"command":"pause","actor":"x","reason":"x"}'};
+        const all = [fetch('/v1/status?local=true'), fetch('/v1/commands', command), fetch('/v1/plans', command)];
+        return Promise.all(all).then(responses => responses.map(each => each.status))""")).isEqualTo(List.of(403L, 403L, 403L));
         assertThat(browser.consoleErrors()).allMatch(message -> message.contains("403"));
     }
 }

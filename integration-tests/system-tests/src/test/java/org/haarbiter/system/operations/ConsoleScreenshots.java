@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Photographs every view with none, 1, 60 and 1,000 groups, well and after the loss of a site, and measures how long the fleet takes to be
- * painted. Nothing is asserted: somebody must look. docs/contributing/development.md has the command.
+ * Takes screenshots of every view with 0, 1, 60 and 1,000 groups, before and after a site loss, and measures the fleet
+ * view's paint time. Review the images manually; docs/contributing/development.md has the command.
  */
 @Tag("servers")
 class ConsoleScreenshots {
@@ -53,7 +53,7 @@ class ConsoleScreenshots {
     }
 
     private static void capture(Browser browser, int groups) throws IOException {
-        Path workDir = WorkDirectories.createTemporary("ha-arbiter-pictures-");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-screenshots-");
         String settings = groups > 100 ? SLOW_HEARTBEATS : "timing: {profile: normal}\n";
         Timing timing = SettingsReader.file(Files.writeString(workDir.resolve("timing.yaml"), settings))
                 .read(root -> Timing.read(root.section("timing")));
@@ -76,10 +76,10 @@ class ConsoleScreenshots {
             captureViews(browser, groups + "");
             fleet.loseSite("south");
             browser.await(".counts", "problem");
-            screenshot(browser, groups + "-burning-at-first");
+            screenshot(browser, groups + "-site-loss-detected");
             browser.await(".switches", "no heartbeat");
             browser.await("h1", groups == 1 ? "The group accepts" : "All " + groups);
-            captureViews(browser, groups + "-burning");
+            captureViews(browser, groups + "-site-loss");
             browser.click(".switches a");
             browser.await("main", "Timeline");
             screenshot(browser, groups + "-switch");
@@ -116,8 +116,8 @@ class ConsoleScreenshots {
                                                     "return performance.getEntriesByName(location.origin + '/v1/status')[0].responseEnd")))
                             .doubleValue();
         }
-        Distribution.of(millis).print(groups + " groups painted, cold");
-        Distribution.of(renderMillis).print(groups + " groups painted, measured from the response");
+        Distribution.of(millis).print(groups + " groups: paint time with a cold cache");
+        Distribution.of(renderMillis).print(groups + " groups: paint time from the status response");
     }
 
     private static void captureViews(Browser browser, String prefix) throws IOException {

@@ -447,7 +447,7 @@ class GettingStartedIT {
             long adoptedAt = System.nanoTime();
             while (!servers.stream().anyMatch(GettingStartedIT::tryWrite)) {
                 assertThat((System.nanoTime() - adoptedAt) / 1_000_000)
-                        .as("ms without a first write; %s", api.group(GROUP))
+                        .as("ms from adoption to the first write; %s", api.group(GROUP))
                         .isLessThan(FIRST_WRITE_MILLIS);
                 LockSupport.parkNanos(50_000_000);
             }

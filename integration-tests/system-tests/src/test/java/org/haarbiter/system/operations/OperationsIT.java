@@ -123,7 +123,7 @@ class OperationsIT {
                 .filter(name -> !name.equals(primary.name()))
                 .findFirst()
                 .orElseThrow();
-        String reason = "--reason=to be refused";
+        String reason = "--reason=must be rejected";
         long epoch = epoch(cluster);
         assertError(cluster, 5, "no member 'nobody' in group", "promote", GROUP, "nobody", reason);
         assertError(cluster, 5, "no member 'nobody' in group", "demote", GROUP, "nobody", reason);
@@ -231,7 +231,7 @@ class OperationsIT {
         cluster.api()
                 .await(
                         GROUP,
-                        "expects what is wrong with " + replica,
+                        "reports the downtime of " + replica,
                         TIMEOUT,
                         group -> group.problems().stream()
                                 .anyMatch(p -> p.code() == ProblemCode.MEMBER_IN_DOWNTIME
@@ -265,7 +265,7 @@ class OperationsIT {
             cluster.api()
                     .await(
                             GROUP,
-                            "says that " + replica + " is behind",
+                            "reports that " + replica + " is behind",
                             TIMEOUT,
                             group -> group.problems().stream()
                                     .anyMatch(p -> p.code() == ProblemCode.REPLICATION_LAG_HIGH
@@ -295,7 +295,7 @@ class OperationsIT {
         cluster.api()
                 .await(
                         GROUP,
-                        "has switched at its time",
+                        "has completed the scheduled switchover",
                         TIMEOUT,
                         group -> !group.primary().equals(before) && group.scheduled() == null);
     }
@@ -343,7 +343,7 @@ class OperationsIT {
         try {
             server.restart();
         } catch (IOException e) {
-            throw new IllegalStateException(server.name() + " can't be started again", e);
+            throw new IllegalStateException(server.name() + " failed to restart", e);
         }
     }
 
@@ -535,12 +535,12 @@ class OperationsIT {
                 """.formatted(
                         cluster.dns().server().address().port()));
         CommandOutput result =
-                hactl(cluster, "endpoint", "set", ENDPOINTS, "--file", file.toString(), "--reason", "a front");
+                hactl(cluster, "endpoint", "set", ENDPOINTS, "--file", file.toString(), "--reason", "web frontend");
         assertThat(result.exitCode()).as(result.err()).isZero();
         awaitAddresses(cluster, List.of("127.0.0.1"));
     }
 
-    /** docs/reference/hactl.md says of each command which members its JSON has. */
+    /** docs/reference/hactl.md lists the JSON fields of each command. */
     @Test
     @Order(18)
     void jsonHasDocumentedFields() throws Exception {
@@ -605,7 +605,7 @@ class OperationsIT {
         cluster.api()
                 .await(
                         GROUP,
-                        "names " + retired.name() + " no more",
+                        "no longer lists " + retired.name(),
                         TIMEOUT,
                         group -> group.members().size() == MEMBERS - 1
                                 // The primary's agent closes its connection to the removed member shortly afterwards.

@@ -61,7 +61,7 @@ class RebuildIT {
                         cluster.api()
                                 .await(
                                         TestCluster.GROUP,
-                                        "shows what only " + oldPrimary.name() + " holds",
+                                        "reports " + oldPrimary.name() + " as sealed and out of sync",
                                         TIMEOUT,
                                         g -> member(g, oldPrimary).writes().sealedEpoch() == g.epoch()
                                                 && member(g, oldPrimary).role().equals("out-of-sync")),
@@ -163,7 +163,7 @@ class RebuildIT {
                 cluster.api()
                         .await(
                                 TestCluster.GROUP,
-                                "has another primary than " + oldPrimary.name(),
+                                "has a primary other than " + oldPrimary.name(),
                                 TIMEOUT,
                                 g -> g.phase().equals("steady") && !g.primary().equals(oldPrimary.name()));
                 newPrimary = cluster.awaitSteady(TIMEOUT);
@@ -172,7 +172,7 @@ class RebuildIT {
                         cluster.api()
                                 .await(
                                         TestCluster.GROUP,
-                                        "has closed " + oldPrimary.name(),
+                                        "has sealed " + oldPrimary.name(),
                                         TIMEOUT,
                                         g -> member(g, oldPrimary).writes().sealedEpoch() == g.epoch()
                                                 || member(g, oldPrimary).state().equals("dead")),
@@ -185,7 +185,7 @@ class RebuildIT {
                     cluster.api()
                             .await(
                                     TestCluster.GROUP,
-                                    "has closed " + oldPrimary.name() + " again",
+                                    "has sealed " + oldPrimary.name() + " again",
                                     TIMEOUT,
                                     g -> member(g, oldPrimary).writes().sealedEpoch() == g.epoch());
                 }
@@ -238,7 +238,7 @@ class RebuildIT {
         cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "has another primary",
+                        "has a new primary",
                         TIMEOUT,
                         g -> !g.primary().equals(oldPrimary.name()) && g.phase().equals("steady"));
         cluster.agent(oldPrimary.name()).kill9();

@@ -132,7 +132,7 @@ class RestoredMastersIT {
         return cluster.api()
                 .await(
                         TestCluster.GROUP,
-                        "is served above epoch " + aboveEpoch,
+                        "is served by DNS at an epoch above " + aboveEpoch,
                         TIMEOUT,
                         group -> group.epoch() > aboveEpoch
                                 && group.phase().equals("steady")

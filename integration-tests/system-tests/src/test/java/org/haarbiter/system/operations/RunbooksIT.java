@@ -46,8 +46,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Executes every runbook of docs/how-to/manage-masters.md beside a Redis group that takes writes. The commands come from the page. The test only maps
- * the page's paths and addresses to its own, plays systemd, and supplies the edits that the page describes in words.
+ * Executes every runbook of docs/how-to/manage-masters.md beside a Redis group that accepts writes. The commands come from the page. The test only maps
+ * the page's paths and addresses to its own, emulates systemd, and supplies the edits that the page describes in words.
  */
 @Tag("servers")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -63,13 +63,13 @@ class RunbooksIT {
             Pattern.compile("(?m)^ {4}((?:editor|systemctl|ha-master|hactl) [^#\\n]*)(?:# on ([^:\\n]*).*)?$");
     private static final Pattern TOKEN = Pattern.compile("\"([^\"]*)\"|(\\S+)");
 
-    /** A Raft address of the page: the network, and the master's number. */
+    /** Matches a Raft address in the runbooks. Captures the network (old or new) and the master's number. */
     private static final Pattern ADDRESS = Pattern.compile("10\\.([01])\\.([1-4])\\.11:7101");
 
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("runbooks");
 
-    /** One command of the page, and the hosts that its comment names; empty if there is no comment. */
+    /** A runbook command and the hosts from its "# on ..." comment, which may be empty. */
     private record Step(List<String> args, String hosts) {}
 
     /** Turns the name of a master or agent and its settings into the new settings. */
@@ -260,7 +260,7 @@ class RunbooksIT {
             load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
         }
         System.out.printf(
-                "longest pause of the writes: %.0f ms%n", load.history().maxGapMillis());
+                "longest write outage: %.0f ms%n", load.history().maxGapMillis());
         assertThat(load.history().maxGapMillis()).isLessThan(TestClusterSpec.LONG_LEASE_MILLIS / 2.0);
         assertThat(load.history().acks())
                 .allSatisfy(write -> assertThat(write.server()).isEqualTo(primary.address()));
@@ -351,7 +351,7 @@ class RunbooksIT {
                 CommandOutput result = haMaster(arguments);
                 assertThat(result.exitCode()).as(result.combined()).isZero();
             }
-            // On an overloaded machine Raft may abort a change of members, and an operator repeats the command.
+            // On an overloaded machine Raft may abort a membership change, and an operator repeats the command.
             case "hactl" ->
                 await("hactl " + arguments + " succeeds", () -> hactl(arguments).exitCode() == 0);
             default -> systemctl(String.join(" ", arguments), name);

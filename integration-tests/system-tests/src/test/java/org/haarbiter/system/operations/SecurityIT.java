@@ -80,10 +80,10 @@ class SecurityIT {
                     "json");
             assertThat(group).contains("redis-2");
 
-            CommandOutput rejected = hactl(operatorArgs("wendy"), "pause", "members", "--reason", "not hers");
+            CommandOutput rejected = hactl(operatorArgs("wendy"), "pause", "members", "--reason", "must be denied");
             assertThat(rejected.exitCode()).isEqualTo(7);
             assertThat(rejected.err()).contains("not allowed: wendy is a viewer, and pause needs an operator");
-            assertThat(hactl(List.of(), "status").exitCode()).as("nobody").isEqualTo(7);
+            assertThat(hactl(List.of(), "status").exitCode()).as("an unauthenticated client").isEqualTo(7);
 
             // The database can read this key, and so can any account with the FILE privilege.
             makeCerts("server", HOST);
@@ -155,9 +155,9 @@ class SecurityIT {
                 settings,
                 Files.readString(settings)
                         .replace("\naddress: \"" + replica.address(), "\naddress: \"" + forgedAddress));
-        Files.createDirectories(workDir.resolve("thief"));
-        ChildProcess attacker = newProcess("thief", "ha-agent", settings);
-        processes.put("thief", attacker);
+        Files.createDirectories(workDir.resolve("attacker"));
+        ChildProcess attacker = newProcess("attacker", "ha-agent", settings);
+        processes.put("attacker", attacker);
         attacker.start();
         for (int i = 1; i <= MASTERS; i++) {
             awaitLog("m" + i, "reports the server address " + forgedAddress + " instead of " + replica.address());

@@ -25,7 +25,7 @@ class DistributionUnitsIT {
 
     @Test
     void agentsFindFenceAndKillTheirServers() throws Exception {
-        RootPrivileges.assumeMounts("boot a second system");
+        RootPrivileges.assumeMounts("boot a systemd container");
         Path workDir = WorkDirectories.create("ha-arbiter-units-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         Path mysqld = ServerBinaries.mysql().path().toRealPath();

@@ -268,7 +268,7 @@ final class FakeSystemd implements AutoCloseable {
             maxPingGapNanos = 0;
         }
         if (process == null) {
-            throw new IllegalStateException(unitName + " doesn't run");
+            throw new IllegalStateException(unitName + " is not running");
         }
         long now = System.nanoTime();
         signal(process, "STOP");

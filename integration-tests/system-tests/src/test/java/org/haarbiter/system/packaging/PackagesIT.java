@@ -197,7 +197,7 @@ class PackagesIT {
         for (String master : masters) {
             ChildProcess oldProcess = cluster.master(master);
             cluster.masters().upgrade(master, binDir.resolve("ha-master"));
-            assertThat(oldProcess.exitCode()).as(master + "'s end").isEqualTo(143);
+            assertThat(oldProcess.exitCode()).as("exit code of " + master).isEqualTo(143);
             awaitCaughtUp(cluster, master);
         }
         for (SqlServer server : servers) {

@@ -79,7 +79,7 @@ class SharedAgentIT {
                 cluster.api()
                         .await(
                                 group,
-                                "has another primary",
+                                "has a new primary",
                                 TIMEOUT,
                                 g -> g.phase().equals("steady") && !g.primary().equals(group + "-1"));
             }
@@ -90,7 +90,7 @@ class SharedAgentIT {
             cluster.api()
                     .await(
                             "c",
-                            "misses c-3",
+                            "reports c-3 as unreachable",
                             TIMEOUT,
                             g -> g.members().get(2).state().equals("unreachable"));
 

@@ -96,11 +96,11 @@ final class SystemdContainer implements AutoCloseable {
             }
             LockSupport.parkNanos(20_000_000);
         }
-        throw new IOException("systemd doesn't boot here: " + Files.readString(workDir.resolve("boot.log")));
+        throw new IOException("systemd failed to boot: " + Files.readString(workDir.resolve("boot.log")));
     }
 
     private void awaitBooted() throws IOException, InterruptedException {
-        // "degraded" where one of the machine's own services can't run here.
+        // The state is "degraded" if one of the host's services cannot run in a container.
         Polling.await("systemd has booted", TIMEOUT)
                 .pollInterval(Duration.ofMillis(50))
                 .until(

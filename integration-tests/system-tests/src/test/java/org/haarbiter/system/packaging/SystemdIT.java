@@ -39,7 +39,7 @@ class SystemdIT {
     /** The packages on a Debian that a real systemd has booted, with MariaDB's own service, as in docs/how-to/install.md. */
     @Test
     void killedOrHungAgentFencesServerButRestartFailsNoWrite() throws Exception {
-        RootPrivileges.assumeMounts("boot a second system");
+        RootPrivileges.assumeMounts("boot a systemd container");
         Path workDir = WorkDirectories.create("ha-arbiter-systemd-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         Path journal = workDir.resolve("journal.txt");
@@ -72,7 +72,7 @@ class SystemdIT {
                     long fencedAt = awaitRejectionAfter(writes, faultedAt);
                     long writableAt = awaitWriteAfter(writes, fencedAt);
                     System.out.printf(
-                            "SIG%s of the agent: its server refused writes after %d ms and accepted them again after %d ms%n",
+                            "SIG%s of the agent: its server rejected writes after %d ms and accepted them again after %d ms%n",
                             signal, fencedAt - faultedAt, writableAt - faultedAt);
                     assertThat(fencedAt - faultedAt)
                             .as("the server is fenced before the masters can grant another lease")
@@ -140,7 +140,7 @@ class SystemdIT {
     /** A MySQL group with replicas that is not lossless. A fake systemd reports when each step of the watchdog happens. */
     @Test
     void frozenAgentFencesServerButUpgradeFailsNoWrite() throws Exception {
-        Path workDir = WorkDirectories.create("ha-arbiter-guard-");
+        Path workDir = WorkDirectories.create("ha-arbiter-watchdog-");
         System.out.println("evidence is kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MYSQL,

@@ -46,7 +46,7 @@ class SystemdUnitsTest {
         assertThat(Double.parseDouble(exposure.group(1))).as(result.out()).isLessThanOrEqualTo(maxExposure);
     }
 
-    /** It exits with 0 even if it finds problems. */
+    /** systemd-analyze exits with 0 even if it finds problems. */
     @ParameterizedTest
     @CsvSource({
         "ha-master.service, ha-master.service",
@@ -64,7 +64,7 @@ class SystemdUnitsTest {
                         .replaceAll("(?m)^Documentation=.*$", ""));
         CommandOutput result =
                 CommandOutput.run(new ProcessBuilder("systemd-analyze", "verify", "--man=no", copy.toString()));
-        // It also reports on other units of this machine.
+        // systemd-analyze also reports on other units of this machine.
         assertThat(result.combined()
                         .lines()
                         .filter(line ->

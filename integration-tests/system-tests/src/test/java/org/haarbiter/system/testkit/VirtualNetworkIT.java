@@ -46,7 +46,7 @@ class VirtualNetworkIT {
             VirtualNetwork.Node a = network.host("a");
             VirtualNetwork.Node b = network.host("b");
             VirtualNetwork.Node c = network.host("c");
-            ExecutorService threads = Executors.newCachedThreadPool(a.threadFactory("answers"));
+            ExecutorService threads = Executors.newCachedThreadPool(a.threadFactory("responder"));
             try (ServerSocket server = listen(a)) {
                 threads.execute(() -> respond(server));
 
@@ -78,7 +78,7 @@ class VirtualNetworkIT {
             VirtualNetwork.Node a = network.host("a");
             VirtualNetwork.Node b = network.host("b");
             VirtualNetwork.Node c = network.host("c");
-            ExecutorService threads = Executors.newCachedThreadPool(a.threadFactory("answers"));
+            ExecutorService threads = Executors.newCachedThreadPool(a.threadFactory("responder"));
             try (ServerSocket server = listen(a)) {
                 threads.execute(() -> respond(server));
 
@@ -122,7 +122,7 @@ class VirtualNetworkIT {
         try (VirtualNetwork network = VirtualNetwork.open(List.of("a", "b"))) {
             VirtualNetwork.Node a = network.host("a");
             VirtualNetwork.Node b = network.host("b");
-            ExecutorService threads = Executors.newCachedThreadPool(a.threadFactory("answers"));
+            ExecutorService threads = Executors.newCachedThreadPool(a.threadFactory("responder"));
             try (ServerSocket server = listen(a)) {
                 byte[] payload = new byte[3_000_000];
                 new Random(1).nextBytes(payload);
@@ -183,7 +183,7 @@ class VirtualNetworkIT {
                 socket.getOutputStream().write(bytes);
             } catch (IOException e) {
                 if (!server.isClosed()) {
-                    throw new IllegalStateException("the sending host can't accept", e);
+                    throw new IllegalStateException("the sending host failed to accept a connection", e);
                 }
             }
         }
@@ -227,7 +227,7 @@ class VirtualNetworkIT {
                 socket.getOutputStream().write(42);
             } catch (IOException e) {
                 if (!server.isClosed()) {
-                    throw new IllegalStateException("the receiving host can't accept", e);
+                    throw new IllegalStateException("the receiving host failed to accept a connection", e);
                 }
             }
         }
