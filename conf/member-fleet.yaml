@@ -10,7 +10,7 @@ connections: 4                      # maximum per group; 20 requests per second 
 series:                             # groups whose names differ by a number, 000 to 999 here; they share the 4096 buckets of keys
   count: 1000
   writes: members-{}-rw.db.example  # {} is the number
-  reads: members-{}-near.db.example # replicas in this centre, read before the primary: a traffic class (hactl traffic-class set)
+  reads: members-{}-near.db.example # replicas in this site, read before the primary: a traffic class (hactl traffic-class set)
   port: 3306
   schemas: 1                        # per group; the first is named member_0
 

@@ -43,7 +43,7 @@ timeout_seconds=60
 certs=$work/certs
 for what in ca "master m1 127.0.0.1" "master m2 127.0.0.1" "master m3 127.0.0.1" "user viewer"; do
   # shellcheck disable=SC2086
-  "$scripts/make-certs.sh" --dir "$certs" --days 1 --cluster archive-of-classes $what >/dev/null
+  "$scripts/make-certs.sh" --dir "$certs" --days 1 --cluster cds-training $what >/dev/null
 done
 
 # await PATTERN FILE...: returns 0 once a file contains PATTERN, 1 if a master exits first or on timeout.
@@ -66,7 +66,7 @@ elect() {
   for i in 1 2 3; do
     mkdir "$work/m$i"
     cat >"$work/m$i/ha-master.yaml" <<YAML
-cluster-id: archive-of-classes
+cluster-id: cds-training
 name: m$i
 masters:
   m1: {raft: "127.0.0.1:$port", agents: "127.0.0.1:$((port + 1))", admin: "127.0.0.1:$((port + 2))"}

@@ -10,8 +10,8 @@
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
-# MariaDB, Redis, BIND, Knot, PowerDNS, HAProxy, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. Of the clients, redis-py and PyMySQL are too;
-# ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, with the Node.js that is here or Debian's.
+# MariaDB, Redis, BIND, Knot, PowerDNS, HAProxy, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. So are redis-py and PyMySQL;
+# ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
 # Nothing is downloaded twice. To uninstall these servers and ioredis, remove that directory.
 set -euo pipefail
 
@@ -238,7 +238,7 @@ install_elasticsearch() {
   (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:unpack -DoutputDirectory="$building" \
     -Dartifact="org.elasticsearch.distribution.integ-test-zip:elasticsearch:$elasticsearch:zip") ||
     fail "Maven could not download Elasticsearch $elasticsearch. Check the network and the repositories in ~/.m2/settings.xml, or set HA_ELASTICSEARCH to an installation directory$(needed Elasticsearch)."
-  # It refuses to run as root, so another user reads it.
+  # Elasticsearch does not run as root, so other users need read access.
   chmod -R a+rX "$building"
   rm -rf "$prefix"
   mv "$building/elasticsearch-$elasticsearch" "$prefix"

@@ -428,7 +428,7 @@ tests:
               summary: "Critical problem TLS_CERTIFICATE_REJECTED"
               description: "Run 'hactl status' for the message and 'hactl explain TLS_CERTIFICATE_REJECTED' for the fix."
               runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#troubleshooting"
-  - name: ArbiterCriticalProblem ignores only the failover obstacles of groups under maintenance
+  - name: ArbiterCriticalProblem ignores only the failover blockers of groups under maintenance
     interval: 10s
     input_series:
       - *master

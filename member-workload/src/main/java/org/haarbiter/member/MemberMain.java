@@ -61,7 +61,7 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.ScopeType;
 import picocli.CommandLine.Spec;
 
-/** The command line of the member data path. */
+/** The command line of the member service. */
 @Command(
         name = "member",
         mixinStandardHelpOptions = true,
@@ -214,7 +214,7 @@ public final class MemberMain implements Runnable {
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         MemberSettings settings = settings();
         if (settings.groups().isEmpty()) {
-            throw new SettingsException(config + ": groups: missing (only 'member consume' needs none)", null);
+            throw new SettingsException(config + ": groups: missing (required by every command except 'consume')", null);
         }
         try (ShardStore shards = new ShardStore(
                         settings, Math.max(graceMillis, settings.access().graceMillis()));
@@ -291,11 +291,11 @@ public final class MemberMain implements Runnable {
                             names = "--only",
                             paramLabel = "STORE",
                             split = ",",
-                            description = "Such as cache-north or search-south (default: all in the settings).")
+                            description = "The stores to update, such as cache-north or search-south (default: all in the settings).")
                     List<String> only,
             @Option(
                             names = "--from-beginning",
-                            description = "Start a new cluster at the oldest message that the brokers retain. Without"
+                            description = "Fill an empty store from the oldest message that the brokers retain. Without"
                                     + " shards, earlier data must be loaded separately.")
                     boolean fromBeginning)
             throws DerivedStoreException, IOException, InterruptedException {
@@ -347,7 +347,7 @@ public final class MemberMain implements Runnable {
             throw new DerivedStoreException(
                     firstRun
                             ? "the brokers no longer retain the first messages: load their data separately, then run consume --from-beginning"
-                            : "restore a newer snapshot of the other cluster into it, with its checkpoints");
+                            : "restore this search cluster from a recent snapshot of another one, including the checkpoint index");
         }
         try {
             for (Shard shard : settings.shards().shards()) {
@@ -569,8 +569,8 @@ public final class MemberMain implements Runnable {
                     audit.repair(item);
                 }
                 lines.add("stale member " + item.member() + " in " + item.store() + ": version " + item.storedVersion()
-                        + ", and its shard has "
-                        + (item.storedVersion() == item.version() ? "other accounts" : item.version())
+                        + ", but its shard has "
+                        + (item.storedVersion() == item.version() ? "different accounts" : "version " + item.version())
                         + (repair ? ": repaired" : ""));
             }
             List<Finding> fixed = new ArrayList<>();
@@ -592,7 +592,7 @@ public final class MemberMain implements Runnable {
             }
             List<Anomaly> anomalies = new AnomalyReport(settings, shards).find();
             anomalies.forEach(item -> lines.add(item.kind().label() + ": " + item.message()));
-            lines.add(fixed.size() + unresolved.size() + " accounts found, " + unresolved.size() + " unresolved; "
+            lines.add(fixed.size() + unresolved.size() + " inconsistent accounts, " + unresolved.size() + " unresolved; "
                     + stale.size() + " stale in derived stores" + (repair && !stale.isEmpty() ? ", repaired" : "")
                     + (Math.max(initiallyStale.size(), findings.size()) < ConsistencyAudit.MAX_FINDINGS
                             ? ""
@@ -626,7 +626,7 @@ public final class MemberMain implements Runnable {
         String problem = Account.validationError(platform, name);
         if (problem != null || keptMember == unbindFrom) {
             throw usageError(
-                    problem == null ? "--keep and --unbind-from " + keptMember + " (must be two members)" : problem);
+                    problem == null ? "--keep and --unbind-from " + keptMember + " (must be different members)" : problem);
         }
         Account account = new Account(platform, name);
         return withLongGrace((settings, shards, bindings, stores) -> {

@@ -1,5 +1,5 @@
 /**
- * The member data path: a service that binds accounts to members, across any number of MySQL groups managed by the
+ * The member service, which binds accounts to members, across any number of MySQL groups managed by the
  * arbiter.
  */
 @NullMarked

@@ -14,6 +14,6 @@ class CliSettingsPageTest {
 
     @Test
     void referenceMatchesGroupFileSettings() throws IOException {
-        SettingsPage.check("## Files of groups", GroupFile::from);
+        SettingsPage.check("## Group policy files", GroupFile::from);
     }
 }

@@ -131,7 +131,7 @@ public final class DnsPropagationBench implements Callable<Integer> {
         for (Map.Entry<String, double[]> entry : delays.entrySet()) {
             values.put(
                     entry.getKey().replaceAll("[^A-Za-z]+", "_") + "_ms",
-                    summarize("after the first, in " + entry.getKey(), entry.getValue()));
+                    summarize("delay after the first server: " + entry.getKey(), entry.getValue()));
         }
         if (json) {
             System.out.println(new ObjectMapper().writeValueAsString(values));

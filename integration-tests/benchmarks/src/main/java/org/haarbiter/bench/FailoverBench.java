@@ -124,10 +124,10 @@ public final class FailoverBench implements Callable<Integer> {
             names = "--baseline",
             paramLabel = "NAME",
             converter = BaselineConverter.class,
-            description = "sentinel: Redis Sentinel then gets the same runs, with down-after-milliseconds 5000, 1000"
+            description = "sentinel: repeat the runs with Redis Sentinel, with down-after-milliseconds 5000, 1000"
                     + " and 500. Faults then last 10 s, and the client runs until the server has been back for 20 s; in a"
-                    + " partition a second client is on the primary's side. script: a program without quorum, leases and"
-                    + " log fails over mysql or mariadb directly, which shows the lower bound on this machine")
+                    + " partition a second client is on the primary's side. script: fail over mysql or mariadb with a plain script"
+                    + " (no quorum, leases or log), which shows the lower bound on this machine")
     private @Nullable Baseline baseline;
 
     private enum Baseline {
@@ -434,7 +434,7 @@ public final class FailoverBench implements Callable<Integer> {
             }
         }
         if (runs < 100) {
-            System.out.println("of " + runs + " runs p99 equals the maximum; they differ from 100 runs on");
+            System.out.println("with fewer than 100 runs, p99 equals the maximum");
         }
         if (json) {
             System.out.println(new ObjectMapper().writeValueAsString(values));

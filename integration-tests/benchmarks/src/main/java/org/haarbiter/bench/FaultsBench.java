@@ -107,7 +107,7 @@ public final class FaultsBench implements Callable<Integer> {
             return CommandLine.ExitCode.USAGE;
         }
         if (VirtualNetwork.unavailableReason().isPresent()) {
-            System.err.println("each host is a network namespace: "
+            System.err.println("cannot create the virtual hosts: "
                     + VirtualNetwork.unavailableReason().get());
             return 1;
         }
@@ -123,7 +123,7 @@ public final class FaultsBench implements Callable<Integer> {
             int runs = rounds == 0 ? applicable.size() : (rounds + engines.size() - 1 - i) / engines.size();
             runScenarios(targetEngine, drawScenarios(applicable, runs, random), random, runSeed);
         }
-        System.out.println(completed + " rounds, " + failed + " failed; reproduce with --seed " + runSeed
+        System.out.println(completed + " runs, " + failed + " failed; reproduce with --seed " + runSeed
                 + " --profile " + profile);
         return failed == 0 ? 0 : 1;
     }

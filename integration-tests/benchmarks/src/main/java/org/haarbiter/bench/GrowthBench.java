@@ -111,7 +111,7 @@ public final class GrowthBench implements Callable<Integer> {
         add("kill to new primary writable, ms", Distribution.of(writableMillis).median());
         add("kill to DNS updated, ms", Distribution.of(dnsMillis).median());
         add("Raft log per failover and rejoin, KB", logBytes / runs / 1_000);
-        add("one group's `why`, ms", Distribution.of(explainMillis).median());
+        add("`hactl why` response, ms", Distribution.of(explainMillis).median());
         add("snapshot, KB", fleet.snapshotBytes() / 1_000.0);
         add("fleet status response, ms", Distribution.of(statusMillis).median());
         add("fleet status, compressed, KB", fleet.get(1, "/v1/status", "gzip").length / 1_000.0);

@@ -68,7 +68,7 @@ public final class IdleBench implements Callable<Integer> {
     public Integer call() throws IOException, SQLException, InterruptedException {
         if (settleSeconds < 0 || seconds < 1) {
             throw new IllegalArgumentException(
-                    "--settle " + settleSeconds + " --seconds " + seconds + " (must be at least 0 and at least 1)");
+                    "--settle " + settleSeconds + " (must be 0 or more), --seconds " + seconds + " (must be 1 or more)");
         }
         if (sharedGroups < 0 || sharedGroups > 20) {
             throw new IllegalArgumentException("--shared " + sharedGroups + " (must be 0 to 20)");
@@ -83,7 +83,7 @@ public final class IdleBench implements Callable<Integer> {
             TreeMap<String, Long> pids = pids(cluster);
             if (sharedGroups > 0) {
                 pids.put(
-                        "one for " + sharedGroups * TestCluster.EXTRA_GROUP_MEMBERS + " servers",
+                        "shared by " + sharedGroups * TestCluster.EXTRA_GROUP_MEMBERS + " servers",
                         startSharedGroups(cluster, workDir.resolve("shared")));
             }
             TimeUnit.SECONDS.sleep(settleSeconds);

@@ -120,7 +120,7 @@ public final class MassFailureBench implements Callable<Integer> {
             for (Scenario scenario : scenarios) {
                 needlessSwitches += run(scenario, fleet);
             }
-            System.out.println(fleet.members.leaseOverlaps() + " times two primaries had a lease at once");
+            System.out.println("overlapping primary leases: " + fleet.members.leaseOverlaps());
             return needlessSwitches == 0 && fleet.members.leaseOverlaps() == 0 ? 0 : 1;
         }
     }
@@ -138,7 +138,7 @@ public final class MassFailureBench implements Callable<Integer> {
         long needlessSwitches = sumEpochs(fleet) - before - expectedSwitches;
         System.out.println(
                 "  " + needlessSwitches + " needless switches; " + (fleet.members.expiredLeases() - expiredLeases)
-                        + " leases expired that peers would have had to renew");
+                        + " leases expired (real agents would have needed peer leases)");
         return needlessSwitches;
     }
 
@@ -251,7 +251,7 @@ public final class MassFailureBench implements Callable<Integer> {
                 "a master joins: it votes after %.1f s, and shows all groups after %.1f s%n",
                 secondsToVote,
                 (System.nanoTime() - startNanos) / 1e9);
-        fleet.command(new AdminCommand.RemoveMaster(LargeFleet.raftAddress(number), "bench", "the join is measured"));
+        fleet.command(new AdminCommand.RemoveMaster(LargeFleet.raftAddress(number), "bench", "end of the join benchmark"));
         fleet.stop(number);
         return 0;
     }

@@ -73,7 +73,7 @@ public final class MemberBench implements Callable<Integer> {
 
     @Option(
             names = "--runs",
-            description = "killed primaries; all but the first find warm processes (default: ${DEFAULT-VALUE})",
+            description = "killed primaries; processes are warm after the first (default: ${DEFAULT-VALUE})",
             defaultValue = "1")
     private int runs = 1;
 

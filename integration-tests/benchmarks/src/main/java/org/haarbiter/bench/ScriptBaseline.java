@@ -128,7 +128,7 @@ final class ScriptBaseline implements HaSystem, AutoCloseable {
 
     private void awaitRunning() throws IOException {
         await(
-                "all servers run",
+                "all servers are up",
                 TIMEOUT,
                 () -> nodes.values().stream().allMatch(node -> {
                     Observation observation = node.observation;

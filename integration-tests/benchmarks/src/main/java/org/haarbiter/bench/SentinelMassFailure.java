@@ -126,7 +126,7 @@ final class SentinelMassFailure implements AutoCloseable {
             Distribution.of(outages.values().stream()
                             .mapToDouble(Double::doubleValue)
                             .toArray())
-                    .print("  the others write again     ");
+                    .print("  other groups writable      ");
         }
     }
 

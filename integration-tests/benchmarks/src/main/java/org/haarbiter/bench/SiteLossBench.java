@@ -23,7 +23,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "site",
         mixinStandardHelpOptions = true,
-        description = "A site is lost with the leader and the primaries of many groups, whose servers are in memory.")
+        description = "Measures recovery from the loss of a site with the leader and many primaries (in-memory servers).")
 public final class SiteLossBench implements Callable<Integer> {
     private static final int MAX_GROUPS = 250;
 

@@ -144,7 +144,7 @@ final class ZoneTransferCheck {
         long deadline = System.nanoTime() + TIMEOUT_NANOS;
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - deadline > 0) {
-                return "not after 30 s";
+                return "timed out after 30 s";
             }
             LockSupport.parkNanos(5_000_000);
         }

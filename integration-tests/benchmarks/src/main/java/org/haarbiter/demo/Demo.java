@@ -222,8 +222,8 @@ public final class Demo implements Callable<Integer> {
             return Optional.of("--wait: " + waitReplicas + " (must be 0 or more)");
         }
         return waitReplicas > 0 && engine != TestClusterSpec.Engine.REDIS
-                ? Optional.of("--wait: only clients of redis can wait for replicas; with " + engine.label()
-                        + " the server itself does")
+                ? Optional.of("--wait: only redis clients can wait for replicas; with " + engine.label()
+                        + " the server waits for them")
                 : Optional.empty();
     }
 

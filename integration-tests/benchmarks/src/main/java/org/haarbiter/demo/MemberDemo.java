@@ -156,8 +156,8 @@ public final class MemberDemo implements Callable<Integer> {
         String victim;
         CommandOutput loadOutput;
         if (fault == Target.ELASTICSEARCH) {
-            Demo.log("orders search for members " + ORDERS_RATE + " times a second, marketing " + FLOOD_RATE
-                    + " times on a separate cluster, with a rate limit of " + MemberFleet.MARKET_RATE);
+            Demo.log("searches per second: caller 'orders' " + ORDERS_RATE + ", caller 'marketing' " + FLOOD_RATE
+                    + " on a separate cluster, with a rate limit of " + MemberFleet.MARKET_RATE);
             try (SearchClients orders = new SearchClients(fleet.url(), "orders", ORDERS_RATE);
                     SearchClients marketing = new SearchClients(fleet.url(), MemberFleet.MARKET, FLOOD_RATE)) {
                 MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * MemberFleet.RATE, load);

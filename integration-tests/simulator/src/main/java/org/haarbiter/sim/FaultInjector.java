@@ -256,19 +256,19 @@ final class FaultInjector {
             case 9, 13 -> isolatePrimaryAndReplica(primary, other);
             case 1, 14 -> failDuringLeaderTransfer(group, primary, leader, other);
             case 2 -> {
-                world.eventQueue.log("compound: the primary and the leader die together");
+                world.eventQueue.log("compound fault: the primary and the leader die together");
                 kill(primary);
                 schedule(0, 300, () -> killMaster(leader, random.millis(50, 1_000)));
             }
             case 3 -> {
-                world.eventQueue.log("compound: candidates die while they are promoted");
+                world.eventQueue.log("compound fault: candidates die while they are promoted");
                 kill(primary);
                 killCandidate(group, committed.epoch(), 0);
             }
             case 4 -> isolateLeaderWithPrimary(primary, leader);
             case 5 -> restartReplicaWithoutMasters(primary, other);
             default -> {
-                world.eventQueue.log("compound: a replica dies just before the primary");
+                world.eventQueue.log("compound fault: a replica dies just before the primary");
                 kill(other);
                 schedule(0, 700, () -> kill(primary));
             }
@@ -277,7 +277,7 @@ final class FaultInjector {
 
     /** Kills all masters for longer than a lease, and may inject further faults meanwhile. */
     private void killAllMasters(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: all masters are down");
+        world.eventQueue.log("compound fault: all masters are down");
         long downtime = random.millis(1_200, 4_500);
         for (SimMaster master : world.masters) {
             killMaster(master, downtime + random.millis(0, 500));
@@ -289,7 +289,7 @@ final class FaultInjector {
 
     /** Partitions the primary from the masters, so that it depends on peer leases, and then injects further faults. */
     private void cutPrimaryFromMasters(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " reaches only its peers");
+        world.eventQueue.log("compound fault: " + primary.name + " reaches only its peers");
         for (SimMaster master : world.masters) {
             cutOneWay(primary.name, master.name, random.percent(30));
             if (random.percent(60)) {
@@ -314,7 +314,7 @@ final class FaultInjector {
      * promotes another member.
      */
     private void expirePeerLease(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " reaches only its peers, and is then isolated");
+        world.eventQueue.log("compound fault: " + primary.name + " reaches only its peers, and is then isolated");
         for (SimMaster master : world.masters) {
             world.network.cut(primary.name, master.name, false);
             world.network.cut(master.name, primary.name, false);
@@ -357,7 +357,7 @@ final class FaultInjector {
 
     /** Restarts the primary's agent gracefully while the primary is partitioned or being promoted. */
     private void restartIsolatedAgent(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: the agent of " + primary.name + " is restarted while it is isolated");
+        world.eventQueue.log("compound fault: the agent of " + primary.name + " is restarted while it is isolated");
         if (random.percent(30)) {
             kill(primary);
             schedule(1, 200, () -> world.bootIfDown(primary));
@@ -388,7 +388,7 @@ final class FaultInjector {
 
     /** Lets only one replica receive the latest acknowledged writes, then kills that replica and the primary. */
     private void killOnlyUpToDateReplica(SimGroup group, SimServer primary, SimServer upToDate) {
-        world.eventQueue.log("compound: only " + upToDate.name + " keeps up with " + primary.name + ", and both die");
+        world.eventQueue.log("compound fault: only " + upToDate.name + " keeps up with " + primary.name + ", and both die");
         boolean cut = random.percent(30);
         for (SimServer server : group.servers) {
             if (server != upToDate && server != primary) {
@@ -414,7 +414,7 @@ final class FaultInjector {
         if (rejoining == primary) {
             return;
         }
-        world.eventQueue.log("compound: " + rejoining.name + " returns to lagging replicas of " + primary.name);
+        world.eventQueue.log("compound fault: " + rejoining.name + " returns to lagging replicas of " + primary.name);
         SimServer upToDate = group.servers.get(random.nextInt(group.servers.size()));
         kill(rejoining);
         schedule(700, 1_500, () -> {
@@ -444,7 +444,7 @@ final class FaultInjector {
      * Requests a switchover while the primary is hung. The primary is then partitioned from the masters, and resumes.
      */
     private void hangDuringDrain(SimGroup group, SimServer primary, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " hangs, is drained, is partitioned, and resumes");
+        world.eventQueue.log("compound fault: " + primary.name + " hangs, is drained, is partitioned, and resumes");
         hang(primary, random.millis(1_300, 3_500));
         schedule(
                 0,
@@ -460,7 +460,7 @@ final class FaultInjector {
 
     /** Delays the masters' responses, so that they are still in flight when the primary is partitioned. */
     private void delayResponses(SimServer primary) {
-        world.eventQueue.log("compound: responses to " + primary.name + " arrive late, and it is partitioned");
+        world.eventQueue.log("compound fault: responses to " + primary.name + " arrive late, and it is partitioned");
         for (SimMaster master : world.masters) {
             world.network.setDelay(master.name, primary.name, random.millis(300, 900));
         }
@@ -478,7 +478,7 @@ final class FaultInjector {
         if (replica == primary) {
             return;
         }
-        world.eventQueue.log("compound: " + primary.name + " and " + replica.name + " miss a switch");
+        world.eventQueue.log("compound fault: " + primary.name + " and " + replica.name + " miss a switch");
         isolate(replica.name, false);
         schedule(0, 150, () -> isolate(primary.name, random.percent(50)));
         schedule(1_500, 3_500, this::heal);
@@ -488,7 +488,7 @@ final class FaultInjector {
     private void adoptWithMissingMember(SimGroup group) {
         SimServer missing = group.servers.get(random.nextInt(group.servers.size()));
         SimServer primary = group.servers.get(random.nextInt(group.servers.size()));
-        world.eventQueue.log("compound: " + primary.name + " is adopted manually without " + missing.name);
+        world.eventQueue.log("compound fault: " + primary.name + " is adopted manually without " + missing.name);
         if (random.percent(50)) {
             kill(missing);
         } else {
@@ -505,7 +505,7 @@ final class FaultInjector {
 
     /** Partitions the primary during a leader change, while an operator requests a promotion. */
     private void failDuringLeaderTransfer(SimGroup group, SimServer primary, SimMaster leader, SimServer other) {
-        world.eventQueue.log("compound: " + primary.name + " is partitioned while " + leader.name + " switches over");
+        world.eventQueue.log("compound fault: " + primary.name + " is partitioned while " + leader.name + " switches over");
         if (random.percent(50)) {
             isolate(primary.name, random.percent(50));
         } else {
@@ -533,7 +533,7 @@ final class FaultInjector {
 
     /** Drops all replication connections up to three times, and kills the primary around the last drop. */
     private void dropReplicaConnections(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: replicas of " + primary.name + " reconnect, and then it dies");
+        world.eventQueue.log("compound fault: replicas of " + primary.name + " reconnect, and then it dies");
         int rounds = 1 + random.nextInt(3);
         for (int i = 0; i < rounds; i++) {
             schedule(150 * i, 150 * i + 50, () -> group.servers.forEach(SimServer::loseConnection));
@@ -546,7 +546,7 @@ final class FaultInjector {
      * candidate must not become writable when it catches up.
      */
     private void isolateLaggingCandidate(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: each replica of " + primary.name + " applies slowly and will be partitioned");
+        world.eventQueue.log("compound fault: each replica of " + primary.name + " applies slowly and will be partitioned");
         for (SimServer server : group.servers) {
             if (server != primary) {
                 server.applyLagNanos = random.millis(1_500, 1_900);
@@ -614,7 +614,7 @@ final class FaultInjector {
      */
     private void isolateLeaderWithPrimary(SimServer primary, SimMaster leader) {
         world.eventQueue.log(
-                "compound: " + leader.name + " is deposed, and only " + primary.name + " still reaches it");
+                "compound fault: " + leader.name + " is deposed, and only " + primary.name + " still reaches it");
         for (SimMaster master : world.masters) {
             if (master != leader) {
                 cutOneWay(leader.name, master.name, false);
@@ -626,7 +626,7 @@ final class FaultInjector {
 
     /** Restarts a replica and partitions it from the masters, but not from the primary. Then kills the primary. */
     private void restartReplicaWithoutMasters(SimServer primary, SimServer replica) {
-        world.eventQueue.log("compound: " + replica.name + " restarts and only " + primary.name + " reaches it");
+        world.eventQueue.log("compound fault: " + replica.name + " restarts and only " + primary.name + " reaches it");
         kill(replica);
         schedule(0, 60, () -> {
             for (SimMaster master : world.masters) {
@@ -895,7 +895,7 @@ final class FaultInjector {
      * semi-sync is disabled first so that commits do not block.
      */
     private void killUnreplicatedPrimary(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound: no write of " + primary.name + " reaches its replicas, and it dies");
+        world.eventQueue.log("compound fault: no write of " + primary.name + " reaches its replicas, and it dies");
         for (SimServer other : group.servers) {
             if (other != primary) {
                 world.network.cut(primary.name, other.name, false);

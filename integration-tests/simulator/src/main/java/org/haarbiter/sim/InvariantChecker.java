@@ -447,7 +447,7 @@ final class InvariantChecker {
             if (newest - oldest > (maxLagMillis + BOUND_SLACK_MILLIS) * 1_000_000L) {
                 throw violation(
                         "3 data loss is within the bound",
-                        server.name + " became writable at epoch " + epoch + " without the acknowledged writes of "
+                        server.name + " became writable at epoch " + epoch + " and lost acknowledged writes spanning "
                                 + (newest - oldest) / 1_000_000 + " ms (the limit is " + maxLagMillis + ")");
             }
         }

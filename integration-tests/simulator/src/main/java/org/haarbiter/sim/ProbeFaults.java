@@ -82,7 +82,7 @@ final class ProbeFaults {
      */
     private void staleReplicaPosition(SimServer replica, SimServer primary) {
         world.eventQueue.log(
-                "compound: " + replica.name + " acknowledges more than its probes show, and the primary dies");
+                "compound fault: " + replica.name + " acknowledges more than its probes show, and the primary dies");
         replica.loseConnection();
         replica.group.agent(replica.name).probeNow();
         schedule(3, 6, () -> inject(replica, random.millis(800, 2_400)));
@@ -98,7 +98,7 @@ final class ProbeFaults {
 
     /** A switchover to a lagging replica starts while the primary's probes show an old position, which that replica has reached. */
     private void stalePrimaryPosition(SimServer replica, SimServer primary) {
-        world.eventQueue.log("compound: " + primary.name + " commits more than its probes show, and is drained");
+        world.eventQueue.log("compound fault: " + primary.name + " commits more than its probes show, and is drained");
         inject(primary, random.millis(500, 2_000));
         schedule(0, 100, () -> world.network.setDelay(primary.name, replica.name, random.millis(50, 400)));
         schedule(

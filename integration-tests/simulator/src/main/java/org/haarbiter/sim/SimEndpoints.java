@@ -221,7 +221,7 @@ final class SimEndpoints {
                         throw world.invariants.violation(
                                 "14 endpoint health needs a majority",
                                 leader.name + " marks " + endpoint + (verdict.healthy() ? " healthy" : " unhealthy")
-                                        + ", and of " + world.masters.size() + " masters only " + agreeing
+                                        + ", but only " + agreeing + " of " + world.masters.size() + " masters"
                                         + " have recently observed that");
                     }
                 });
@@ -263,7 +263,7 @@ final class SimEndpoints {
         for (Map.Entry<String, CheckedEndpoint> entry : group.endpoints().entrySet()) {
             boolean isHealthy = entry.getValue().state().health() == CheckedEndpoint.Health.HEALTHY;
             if (entry.getValue().state().override() != null || isHealthy != healthy.contains(entry.getKey())) {
-                return entry.getKey() + " is " + entry.getValue().state() + ", and "
+                return entry.getKey() + " is recorded as " + entry.getValue().state() + ", but is actually "
                         + (healthy.contains(entry.getKey()) ? "up" : "down");
             }
         }

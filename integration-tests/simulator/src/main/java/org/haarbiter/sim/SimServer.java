@@ -564,7 +564,7 @@ final class SimServer extends SimProcess {
             prior = PriorPosition.NONE;
             loadSnapshot(from.log, from.history);
             rebuilding = false;
-            group.world.eventQueue.log(name + " is cloned from " + from.name + "'s: " + offset());
+            group.world.eventQueue.log(name + " is cloned from " + from.name + " at offset " + offset());
             return;
         }
         crash("reprovisioned from " + from.name);
@@ -1168,12 +1168,12 @@ final class SimServer extends SimProcess {
         }
     }
 
-    /** Changes a semi-sync setting without the arbiter's knowledge. */
+    /** Changes semi-sync externally. Kind 0 toggles the replica's acks, 1 disables the wait, 2 requires one more ack. */
     void tamper(int kind) {
         if (!isResponsive()) {
             return;
         }
-        group.world.eventQueue.log("an operator changes the settings of " + name + " (" + kind + ")");
+        group.world.eventQueue.log("an operator changes the settings of " + name + " (kind " + kind + ")");
         if (kind == 0) {
             semiSync = !semiSync;
             disconnectReceiver();

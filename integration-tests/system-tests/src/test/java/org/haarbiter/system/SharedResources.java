@@ -43,7 +43,7 @@ public final class SharedResources implements BeforeAllCallback, TestWatcher, Af
     @Override
     public void beforeAll(ExtensionContext context) throws IOException {
         workDir = WorkDirectories.create("ha-arbiter-" + name + "-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
     }
 
     @Override

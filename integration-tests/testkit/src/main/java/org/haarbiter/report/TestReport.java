@@ -35,7 +35,7 @@ public final class TestReport {
     private static final int SLOWEST_CLASSES = 15;
     private static final int MESSAGE_LENGTH = 300;
     private static final Pattern STARTED = Pattern.compile("(?m)\\[INFO\\] Running (org\\.haarbiter\\.[\\w.]+)$");
-    private static final Pattern LOG_DIR = Pattern.compile("evidence is kept in (\\S+) if this fails");
+    private static final Pattern LOG_DIR = Pattern.compile("logs are kept in (\\S+) if this fails");
 
     private static final Pattern CLASS =
             Pattern.compile("(?m)^(?:public )?(abstract )?(?:final )?class \\w+(?:<[^{]*?>)?(?:\\s+extends (\\w+))?");
@@ -316,7 +316,7 @@ public final class TestReport {
         List<Element> tests = children(suite, "testcase");
         if (tests.isEmpty()) {
             // Surefire records a failed assumption in @BeforeAll only as a suite without test cases.
-            addSkip(simpleName(className), "the whole class, without a reason; make assumptions in @BeforeEach");
+            addSkip(simpleName(className), "the whole class was skipped without a reason; make assumptions in @BeforeEach");
         }
         for (Element test : tests) {
             String method = test.getAttribute("name");

@@ -389,7 +389,7 @@ public final class ElasticsearchCluster implements DatabaseServer {
     /** Lets primary shards start, and waits until they have. */
     public void liftStartFence(Duration timeout) throws IOException {
         execute("PUT", "/_cluster/settings", "{\"transient\": {\"" + START_FENCE + "\": 4}}");
-        await("without the fence of its start", timeout, this::primariesStarted);
+        await("unfenced", timeout, this::primariesStarted);
     }
 
     /**

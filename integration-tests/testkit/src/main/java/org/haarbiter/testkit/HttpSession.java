@@ -66,7 +66,7 @@ final class HttpSession {
             return new ElasticsearchNode.Response(response.statusCode(), parse(response.body()));
         } catch (TimeoutException e) {
             throw new IOException(
-                    server + " doesn't respond " + method + " " + path + " within " + timeoutMillis + " ms", e);
+                    server + " did not respond to " + method + " " + path + " within " + timeoutMillis + " ms", e);
         } catch (CancellationException e) {
             throw new IOException("the session with " + server + " was aborted", e);
         } catch (ExecutionException e) {

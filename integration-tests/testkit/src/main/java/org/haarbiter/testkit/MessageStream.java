@@ -23,8 +23,8 @@ import org.haarbiter.member.stream.Topic;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An in-process message queue that replicates between Elasticsearch clusters, for clients that write to a cluster
- * directly. Because it is in-process, clients on isolated hosts can still append, and the queue is the record of their
+ * An in-process message queue that carries clients' writes from one Elasticsearch cluster to the
+ * others. Because it is in-process, clients on isolated hosts can still append, and the queue is the record of their
  * writes. It is consumed by the production {@link StreamConsumer}. Messages in a partition are numbered from 1. The
  * message number is the document version, so duplicate or late delivery is harmless.
  *
@@ -121,7 +121,7 @@ public final class MessageStream implements Topic, AutoCloseable {
                     (store, start) -> false,
                     POLL_INTERVAL)));
         } catch (Exception e) {
-            throw new IOException("feeding " + cluster.name() + ": " + e, e);
+            throw new IOException("cannot start the consumer of " + cluster.name() + ": " + e, e);
         }
     }
 

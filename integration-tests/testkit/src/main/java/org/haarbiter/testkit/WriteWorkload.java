@@ -648,7 +648,7 @@ public final class WriteWorkload implements AutoCloseable {
 
     /** Waits until the outage that a fault of {@code oldPrimary} caused is over, and returns that outage. */
     public WriteHistory.Outage awaitOutageEnd(long faultNanos, HostPort oldPrimary, Duration timeout) {
-        await("a write acknowledged by another server than " + oldPrimary, timeout, () -> {
+        await("a write acknowledged by a server other than " + oldPrimary, timeout, () -> {
             HostPort last = lastServer;
             return last != null
                     && !config.client().memberAddress(last).equals(oldPrimary)

@@ -52,7 +52,7 @@ class TestReportTest {
                 <testcase name=""><error type="java.io.IOException"/></testcase>""");
         Path keptDir = Files.createDirectory(home.resolve("kept"));
 
-        TestReport report = report("evidence is kept in %s if this fails\nevidence is kept in %s if this fails\n"
+        TestReport report = report("logs are kept in %s if this fails\nlogs are kept in %s if this fails\n"
                 .formatted(keptDir, home.resolve("deleted")));
 
         assertThat(report.succeeded()).isFalse();

@@ -417,7 +417,7 @@ public final class MemberServer implements AutoCloseable {
     private Reply jsonResponse(long member, Account account, BindResponse result) throws RejectedException {
         return switch (result.result()) {
             case BOUND, FREE -> jsonResponse(200, Map.of("member", Long.toString(member), "version", result.version()));
-            // Never reveal which member.
+            // Do not reveal the account's owner.
             case HELD -> throw new RejectedException(409, account + " belongs to another member, or is being bound");
             case PLATFORM_TAKEN ->
                 throw new RejectedException(

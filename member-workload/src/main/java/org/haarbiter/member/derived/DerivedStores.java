@@ -22,7 +22,7 @@ public final class DerivedStores implements AutoCloseable {
     public DerivedStores(MemberSettings settings) {
         settings.stores()
                 .caches()
-                .forEach((centre, cache) -> caches.put(MemberSettings.cacheName(centre), new RedisCache(cache)));
+                .forEach((site, cache) -> caches.put(MemberSettings.cacheName(site), new RedisCache(cache)));
         byName.putAll(caches);
         MemberSettings.Search search = settings.stores().search();
         if (search != null) {
@@ -30,7 +30,7 @@ public final class DerivedStores implements AutoCloseable {
                     .forEach((name, cluster) ->
                             byName.put(MemberSettings.clusterName(name), new SearchCluster(search.index(), cluster)));
         }
-        localCache = caches.get(MemberSettings.cacheName(settings.stores().centre()));
+        localCache = caches.get(MemberSettings.cacheName(settings.stores().site()));
     }
 
     /** All stores by display name. */

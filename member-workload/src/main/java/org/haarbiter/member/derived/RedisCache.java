@@ -122,7 +122,7 @@ public final class RedisCache implements DerivedStore {
         return fetchAll(members, (pipeline, member) -> pipeline.hmget(key(member), "v", "d"), RedisCache::toDocument);
     }
 
-    /** Always false: the cache holds only members that were read, for an hour. */
+    /** Always false: the cache holds only members that were read, with a TTL of one hour. */
     @Override
     public boolean needsAllMembers() {
         return false;

@@ -19,7 +19,7 @@ import org.haarbiter.member.store.ShardStore;
 public final class AnomalyReport {
     private static final int PAGE_SIZE = 1_000;
 
-    /** The age at which a reservation is reported. Each instance of the service normally ends a reservation after some seconds. */
+    /** The age at which a reservation is reported. The service normally resolves one within seconds. */
     private static final int STALE_RESERVATION_SECONDS = 3_600;
 
     /** The kinds of anomalies. */
@@ -49,7 +49,7 @@ public final class AnomalyReport {
     private final MemberSettings settings;
     private final ShardStore shards;
 
-    /** Prepares to examine these shards. */
+    /** Creates a report for these shards. */
     public AnomalyReport(MemberSettings settings, ShardStore shards) {
         this.settings = settings;
         this.shards = shards;

@@ -29,7 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Periodically audits all shards and derived stores, and repairs what the members' shards can resolve. One service
+ * Periodically audits all shards and derived stores, and repairs inconsistencies from the members' shards. One service
  * instance audits for all; if it dies, another takes over within 30 seconds. Runs on its own thread.
  */
 public final class AuditScheduler implements AutoCloseable {
@@ -58,12 +58,12 @@ public final class AuditScheduler implements AutoCloseable {
         RecurringTask<Void> task = Tasks.recurring("audit", FixedDelay.ofSeconds(intervalSeconds))
                 .onFailure(new FailureHandler.OnFailureRetryLater<>(RETRY_DELAY))
                 .execute((instance, context) -> run());
-        ShardStore.MetadataShard home = shards.metadataShard();
-        this.dataSource = home.source();
+        ShardStore.MetadataShard metadata = shards.metadataShard();
+        this.dataSource = metadata.source();
         // With the default heartbeat interval, detecting a dead instance would take half an hour.
         this.scheduler = Scheduler.create(dataSource)
                 .startTasks(task)
-                .tableName(home.schema() + ".job")
+                .tableName(metadata.schema() + ".job")
                 // Autodetection would pick the wrong database type if the server does not respond immediately.
                 .jdbcCustomization(new MySQL8JdbcCustomization(false))
                 // The default is the host name, which two instances on one host would share.

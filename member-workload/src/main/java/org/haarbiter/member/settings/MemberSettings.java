@@ -68,13 +68,13 @@ public record MemberSettings(
     /**
      * The derived stores and the stream that feeds them.
      *
-     * @param centre this service's site; empty if there are no caches
+     * @param site this service's site; empty if there are no caches
      * @param caches the caches, by site; may be empty
      * @param search null if there are no search clusters
      * @param stream null if the service updates the derived stores directly
      */
     public record DerivedTargets(
-            String centre,
+            String site,
             Map<String, Cache> caches,
             @Nullable Search search,
             @Nullable Stream stream) {}
@@ -97,7 +97,7 @@ public record MemberSettings(
                 access,
                 groups,
                 shards,
-                new DerivedTargets(stores.centre(), stores.caches(), stores.search(), null),
+                new DerivedTargets(stores.site(), stores.caches(), stores.search(), null),
                 limits,
                 callers,
                 thresholds,
@@ -162,12 +162,12 @@ public record MemberSettings(
      * The settings of one caller.
      *
      * @param rate requests a second
-     * @param search the caller's own search name, instead of the common one; null for none
+     * @param search the address of the caller's dedicated search cluster; null to use the shared one
      */
     public record Caller(int rate, @Nullable HostPort search) {}
 
     /**
-     * The limits of normal member behavior.
+     * The thresholds above which an audit reports an anomaly.
      *
      * @param maxAccounts the maximum number of accounts per member
      * @param maxFormerMembers the maximum number of members that unbind the same account within 30 days
@@ -175,8 +175,8 @@ public record MemberSettings(
     public record AnomalyThresholds(int maxAccounts, int maxFormerMembers) {}
 
     /** The display name of a site's cache. */
-    public static String cacheName(String centre) {
-        return "cache-" + centre;
+    public static String cacheName(String site) {
+        return "cache-" + site;
     }
 
     /** The display name of a search cluster. */
@@ -190,7 +190,7 @@ public record MemberSettings(
             return List.of(STREAM);
         }
         List<String> sinks = new ArrayList<>();
-        stores.caches().keySet().forEach(centre -> sinks.add(cacheName(centre)));
+        stores.caches().keySet().forEach(site -> sinks.add(cacheName(site)));
         if (stores.search() != null) {
             stores.search().clusters().keySet().forEach(cluster -> sinks.add(clusterName(cluster)));
         }
@@ -249,17 +249,17 @@ public record MemberSettings(
                 "each of 0-4095 must be in one group");
         TreeMap<String, Cache> caches = new TreeMap<>();
         root.sectionMap("caches")
-                .forEach((centre, section) -> caches.put(
-                        centre,
+                .forEach((site, section) -> caches.put(
+                        site,
                         new Cache(
                                 section.hostPorts("sentinels", 1, 9),
                                 section.groupName("group"),
                                 credentials(section))));
-        String centre = caches.isEmpty() ? "" : root.name("site");
+        String site = caches.isEmpty() ? "" : root.name("site");
         root.check(
-                caches.isEmpty() || caches.containsKey(centre),
+                caches.isEmpty() || caches.containsKey(site),
                 "site",
-                centre,
+                site,
                 "must be one of " + String.join(", ", caches.keySet()) + ", which have caches");
         TreeMap<String, Caller> callers = new TreeMap<>();
         root.sectionMap("callers")
@@ -284,7 +284,7 @@ public record MemberSettings(
                 Collections.unmodifiableMap(groups),
                 new ShardMap(buckets),
                 new DerivedTargets(
-                        centre,
+                        site,
                         Collections.unmodifiableMap(caches),
                         root.has("search") ? search(root.section("search")) : null,
                         root.has("stream") ? stream(root.section("stream")) : null),

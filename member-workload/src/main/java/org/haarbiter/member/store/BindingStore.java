@@ -35,7 +35,7 @@ public final class BindingStore implements Bindings.Steps {
     private static final int UNBOUND = 2;
     private static final int UNBIND_REQUESTED = 3;
 
-    /** The value for a locked account in the column {@code settled} of {@code owner}. */
+    /** The value of {@code owner.settled} for a locked account; 0 means reserved and 1 confirmed. */
     static final int LOCKED = 2;
 
     private final ShardExecutor executor;

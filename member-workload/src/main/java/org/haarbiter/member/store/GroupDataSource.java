@@ -32,7 +32,7 @@ final class GroupDataSource implements DataSource {
             // A host that vanishes leaves open transactions and their locks behind.
             + "&sessionVariables=wait_timeout=30,innodb_lock_wait_timeout=1";
 
-    /** How long a request for a connection counts as demand. The pool lets no caller wait longer than a second. */
+    /** How long connection attempts continue after a caller's request. A caller waits at most a second. */
     private static final long DEMAND_WINDOW_NANOS = 2_000_000_000;
 
     private static final long MIN_PAUSE_NANOS = 10_000_000;

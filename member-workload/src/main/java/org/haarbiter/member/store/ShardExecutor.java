@@ -116,7 +116,7 @@ final class ShardExecutor implements AutoCloseable {
             pool.setDataSource(source);
             pool.setTransactionIsolation("TRANSACTION_READ_COMMITTED");
             pool.setMaximumPoolSize(settings.access().connections());
-            // 1,000 pools with a connection each would be 1,000 connections of each instance of the service.
+            // Keep no idle connections: with 1,000 groups, each service instance would hold 1,000.
             pool.setMinimumIdle(0);
             pool.setConnectionTimeout(1_000);
             pool.setValidationTimeout(500);

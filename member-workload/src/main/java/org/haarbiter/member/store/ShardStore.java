@@ -92,7 +92,7 @@ public final class ShardStore implements AutoCloseable {
         return new MetadataShard(executor.group(first.group()).dataSource(), first.schema());
     }
 
-    /** Changes a shard, bypassing all rules. */
+    /** Updates a shard directly, bypassing the binding protocol and the outbox. */
     public void executeUnchecked(Shard shard, String sql, Object... values) throws ShardException {
         Object unused = executor.autoCommit(shard, connection -> update(connection, shard, sql, values));
     }

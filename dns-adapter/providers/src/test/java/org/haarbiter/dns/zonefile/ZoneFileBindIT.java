@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A BIND whose zone file includes the arbiter's, as {@code docs/how-to/dns.md} says, and its secondary. */
+/** Tests a BIND primary that includes the managed file (see {@code docs/how-to/dns.md}), and its secondary. */
 @Tag("servers")
 class ZoneFileBindIT {
 

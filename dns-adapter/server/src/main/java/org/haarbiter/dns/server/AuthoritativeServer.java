@@ -306,14 +306,14 @@ public final class AuthoritativeServer implements AutoCloseable {
             throw new IllegalArgumentException("message: blank (must give the reason)");
         }
         ready = false;
-        catalog = catalog.notReadyReason(message.substring(0, Math.min(MAX_MESSAGE_CHARS, message.length())));
+        catalog = catalog.withNotReadyReason(message.substring(0, Math.min(MAX_MESSAGE_CHARS, message.length())));
     }
 
     /**
      * Resumes serving the latest contents. Notifies the secondaries, because their queries may have failed meanwhile.
      */
     public synchronized void markCaughtUp() {
-        catalog = catalog.notReadyReason("");
+        catalog = catalog.withNotReadyReason("");
         ready = true;
         notifySecondaries();
     }

@@ -59,7 +59,7 @@ record Catalog(List<Zone> zones, RegionTable regions, String notReadyReason) {
         return new Catalog(zones, table, notReadyReason);
     }
 
-    Catalog notReadyReason(String message) {
+    Catalog withNotReadyReason(String message) {
         return new Catalog(zones, regions, message);
     }
 }

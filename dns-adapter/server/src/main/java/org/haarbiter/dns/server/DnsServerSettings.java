@@ -253,7 +253,7 @@ public record DnsServerSettings(
             errors.add(new ValidationError(
                     path,
                     key,
-                    "must be one of keys: " + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet()))));
+                    "must be a key in 'keys': " + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet()))));
         }
     }
 
@@ -375,7 +375,7 @@ public record DnsServerSettings(
             secondaries.add(new Secondary(secondary.hostPort("address"), secondary.string("key", "")));
         }
         return new Zone(
-                section.strings("transfer-keys", 0, 64, NameSyntax.NAME, "the name of one of keys"),
+                section.strings("transfer-keys", 0, 64, NameSyntax.NAME, "the name of a key in 'keys'"),
                 networks(section, "transfer-networks", List.of()),
                 secondaries);
     }

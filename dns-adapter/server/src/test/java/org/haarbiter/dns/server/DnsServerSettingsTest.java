@@ -130,7 +130,7 @@ class DnsServerSettingsTest {
                         "threads: 0 (must be 1 to 64)",
                         "secret: (not base64",
                         "permissions rw-r--r--",
-                        "transfer-keys: k9. (must be one of keys: there are none)",
+                        "transfer-keys: k9. (must be a key in 'keys': there are none)",
                         "10.0.0.1/8",
                         "must be the first address of the network",
                         "secondaries ns.example:53",

@@ -37,7 +37,7 @@ class DurabilityIT {
             names = {"MARIADB", "MYSQL"})
     void reducedAcksAreLoggedBeforeTheyTakeEffect(TestClusterSpec.Engine engine) throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-durability-");
-        System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
+        System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 engine, MEMBERS, workDir, false, 3, "normal", "lossless", "sync-replica-timeout-millis: 2000\n");
         try (TestCluster cluster = TestCluster.open(spec)) {

@@ -74,7 +74,7 @@ class ElasticsearchFaultsIT {
     void faultsLeaveOneWritableClusterAndLoseNoWrites() throws IOException, SQLException {
         RootPrivileges.assumeNetworkNamespaces();
         Path workDir = WorkDirectories.create("ha-arbiter-es-faults-");
-        System.out.println("ELASTICSEARCH: evidence is kept in " + workDir + " if this fails");
+        System.out.println("ELASTICSEARCH: logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.ELASTICSEARCH,
                 2,

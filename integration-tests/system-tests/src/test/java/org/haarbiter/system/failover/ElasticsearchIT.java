@@ -46,7 +46,7 @@ class ElasticsearchIT {
     @Test
     void clusterSurvivesNodeFailureAndFailsOverAsUnit() throws IOException, SQLException, InterruptedException {
         Path workDir = WorkDirectories.create("ha-arbiter-es-");
-        System.out.println("ELASTICSEARCH: evidence is kept in " + workDir + " if this fails");
+        System.out.println("ELASTICSEARCH: logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.ELASTICSEARCH, workDir, false)
                         .withProfile(PROFILE)

@@ -109,7 +109,7 @@ class FailoverIT {
 
     private static Path workDirectory() throws IOException {
         Path workDir = WorkDirectories.create("ha-arbiter-it-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         return workDir;
     }
 

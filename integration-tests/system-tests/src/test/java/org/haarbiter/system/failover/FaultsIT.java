@@ -38,7 +38,7 @@ class FaultsIT {
             throws IOException, SQLException {
         RootPrivileges.assumeNetworkNamespaces();
         Path workDir = WorkDirectories.create("ha-arbiter-faults-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(FaultsBench.clusterSpec(engine, workDir, "fast"))) {
             cluster.recover(TIMEOUT);
             long firstId = SiteClients.IDS_PER_RUN;

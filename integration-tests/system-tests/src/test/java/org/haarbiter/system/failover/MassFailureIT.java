@@ -28,7 +28,7 @@ class MassFailureIT {
     void everyGroupIsWritableAgainAfterSiteLoss() throws Exception {
         int groups = 6;
         Path workDir = WorkDirectories.create("ha-arbiter-site-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         // Two concurrent failovers. The queue can drain before it is observed, so MassFailureTest covers queueing.
         SiteLossScenario.Outcome outcome = SiteLossScenario.run(
                 groups, workDir, "normal", "mass-failure: {max-concurrent-failovers-per-site: 2}\n");

@@ -24,7 +24,7 @@ class RepeatedFailoverIT {
     @Test
     void cooldownBlocksNextFailoverUntilAcknowledged() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-repeated-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MARIADB,
                 MEMBERS,

@@ -99,7 +99,7 @@ class ImportSentinelIT {
     @Test
     void migratesGroupFromSentinel() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-import-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         Map<String, ChildProcess> agents = new TreeMap<>();
         List<SentinelProcess> sentinels = new ArrayList<>();
         try (TestCluster cluster = TestCluster.open(
@@ -297,7 +297,7 @@ class ImportSentinelIT {
     @Test
     void reportsProblemsOfRealSentinel() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-import-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (ReplicatedGroup<RedisServer> cache = startServers(workDir, 2);
                 SentinelProcess noAuthSentinel = startSentinel(workDir, 1, List.of());
                 SentinelProcess authSentinel = startSentinel(workDir, 2, List.of("requirepass secret"))) {

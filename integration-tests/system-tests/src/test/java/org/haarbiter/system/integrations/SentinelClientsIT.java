@@ -198,7 +198,7 @@ class SentinelClientsIT {
     @Test
     void clientsFollowFailoverAndSwitchover() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-sentinel-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         Map<String, SentinelClient.Factory> factories = new LinkedHashMap<>();
         factories.put("jedis", SentinelClient::jedis);
         factories.put("lettuce", SentinelClient::lettuce);

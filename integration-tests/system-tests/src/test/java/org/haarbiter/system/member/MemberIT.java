@@ -33,7 +33,7 @@ class MemberIT {
     @Test
     void responsesStayConsistentWhilePrimariesAreKilled() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-member-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (MemberFleet fleet = new MemberFleet(
                 workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.ONE_CLUSTER, part -> {})) {
             String ledger = workDir.resolve("ledger").toString();
@@ -130,6 +130,6 @@ class MemberIT {
                 .contains(" " + corrupted + " accounts not settled")
                 .doesNotContain(" 0 stale in derived stores");
         assertThat(fleet.runCommand("audit", "--repair", "--wait", "0").out())
-                .contains(corrupted + " accounts found, 0 unresolved");
+                .contains(corrupted + " inconsistent accounts, 0 unresolved");
     }
 }

@@ -32,7 +32,7 @@ class AddressChangeIT {
     @Test
     void replicasDnsAndSentinelClientsUseTheConfirmedAddresses() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-address-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(new TestClusterSpec(
                 TestClusterSpec.Engine.REDIS,
                 2,

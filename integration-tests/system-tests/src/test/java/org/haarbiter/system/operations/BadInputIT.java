@@ -79,7 +79,7 @@ class BadInputIT {
     @Test
     void environmentFailuresAreReportedAndDnsDoesNotDelayFailover() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-bad-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             cluster.recover(TIMEOUT);
@@ -94,7 +94,7 @@ class BadInputIT {
     @Test
     void unadoptableGroupAndRejectedDnsUpdatesAreReported() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-bad-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster =
                 TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false))) {
             for (SqlServer server : cluster.servers().sqlGroup().servers()) {

@@ -60,7 +60,7 @@ class ConsoleCommandsIT {
     @Test
     void eachRoleCanRunOnlyItsCommands() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-console-acts-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         TestCa ca = new TestCa(workDir, "ours");
         try (browser;
                 LoopbackMasters masters = new LoopbackMasters(workDir, 3);

@@ -34,7 +34,7 @@ class ConsoleIT {
     @Test
     void pageStaysLiveThroughFailoverAndMasterFailures() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-console-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.REDIS, workDir, false)
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
@@ -172,7 +172,7 @@ class ConsoleIT {
                 NetworkInterface.getByInetAddress(InetAddress.getAllByName("::1")[0]) != null,
                 "needs IPv6 on loopback");
         Path workDir = WorkDirectories.create("ha-arbiter-console-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (LoopbackMasters masters = new LoopbackMasters(workDir, 3);
                 Browser browser = new Browser()) {
             masters.adminHosts.putAll(Map.of(1, "127.0.0.1", 2, "[::1]"));

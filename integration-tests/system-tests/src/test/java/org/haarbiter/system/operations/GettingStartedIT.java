@@ -149,7 +149,7 @@ class GettingStartedIT {
     @Test
     void elasticsearchTutorialWorks() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-start-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         String page = Files.readString(Checkout.root().resolve("docs/how-to/elasticsearch.md"));
         List<AutoCloseable> running = new ArrayList<>();
         try {
@@ -402,7 +402,7 @@ class GettingStartedIT {
             String engine, String agentSettings, Map<String, String> overrides, ServerFactory factory)
             throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-start-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         List<AutoCloseable> running = new ArrayList<>();
         try {
             List<ServerSpec> specs = IntStream.rangeClosed(1, MEMBERS)

@@ -51,7 +51,7 @@ class MultiClusterIT {
 
     @Test
     void groupMovesWithoutFailedWritesAndNewClusterManagesIt() throws Exception {
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(new TestClusterSpec(
                         TestClusterSpec.Engine.MARIADB,
                         MEMBERS,

@@ -39,7 +39,7 @@ class RebuildIT {
             names = {"MARIADB", "MYSQL"})
     void divergedOldPrimaryIsRebuiltAndErrantTransactionsAreSaved(TestClusterSpec.Engine engine) throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-rebuild-");
-        System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
+        System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
@@ -144,7 +144,7 @@ class RebuildIT {
             names = {"MARIADB", "MYSQL"})
     void primaryWithResetBinlogIsReplacedAndRebuilt(TestClusterSpec.Engine engine) throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-reset-");
-        System.out.println(engine + ": evidence is kept in " + workDir + " if this fails");
+        System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(engine, workDir, false)
                 .withMembers(MEMBERS)
                 .withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {

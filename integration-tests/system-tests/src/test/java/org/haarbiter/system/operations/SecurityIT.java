@@ -54,7 +54,7 @@ class SecurityIT {
     void rolesAreEnforcedAndNoSecretLeaks() throws Exception {
         workDir = WorkDirectories.create("ha-arbiter-security-");
         certificates = workDir.resolve("certificates");
-        System.out.println("security: evidence is kept in " + workDir + " if this fails");
+        System.out.println("security: logs are kept in " + workDir + " if this fails");
         String tokenLine = makeCertificates();
         Path tokens = writeSecret(workDir.resolve("tokens"), tokenLine + "\n");
         TreeMap<String, ChildProcess> processes = new TreeMap<>();

@@ -27,7 +27,7 @@ class DistributionUnitsIT {
     void agentsFindFenceAndKillTheirServers() throws Exception {
         RootPrivileges.assumeMounts("boot a second system");
         Path workDir = WorkDirectories.create("ha-arbiter-units-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         Path mysqld = ServerBinaries.mysql().path().toRealPath();
         Path mysql = home(mysqld);
         environment = "MYSQLD=/opt/mysql/" + mysql.relativize(mysqld) + " ES_HOME=/opt/elasticsearch";

@@ -94,7 +94,7 @@ class PackagesIT {
     void rollingUpgradeCausesNoSwitchOrFailedWrite() throws Exception {
         RootPrivileges.assumeRoot("install packages with dpkg");
         Path workDir = WorkDirectories.create("ha-arbiter-packages-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         PackageRoot root = new PackageRoot(workDir.resolve("root"));
         List<Path> debs = PackageRoot.debs();
         List<Path> upgrades = new ArrayList<>();

@@ -27,7 +27,7 @@ class SharedAgentIT {
     @Test
     void addingHangingAndRemovingServersDoesNotAffectOthers() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-shared-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         Path directory = workDir.resolve("agent-host.d");
         Path log = workDir.resolve("systemd").resolve("log");
         try (TestCluster cluster = TestCluster.open(new TestClusterSpec(

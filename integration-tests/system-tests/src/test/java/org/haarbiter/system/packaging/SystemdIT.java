@@ -41,7 +41,7 @@ class SystemdIT {
     void killedOrHungAgentFencesServerButRestartFailsNoWrite() throws Exception {
         RootPrivileges.assumeMounts("boot a second system");
         Path workDir = WorkDirectories.create("ha-arbiter-systemd-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         Path journal = workDir.resolve("journal.txt");
         Path writes = workDir.resolve("writes.txt");
         try (SystemdContainer host = new SystemdContainer(workDir)) {
@@ -141,7 +141,7 @@ class SystemdIT {
     @Test
     void frozenAgentFencesServerButUpgradeFailsNoWrite() throws Exception {
         Path workDir = WorkDirectories.create("ha-arbiter-guard-");
-        System.out.println("evidence is kept in " + workDir + " if this fails");
+        System.out.println("logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
                 TestClusterSpec.Engine.MYSQL,
                 MEMBERS,

@@ -14,7 +14,7 @@ import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
  * @param name the name used on the command line
  * @param runByDefault true if the scenario runs when no scenario is selected by name
  * @param engines the engines to which the scenario applies
- * @param hidesReplica true if a replica that acknowledged writes may be unreachable while another is promoted. Writes
+ * @param ackingReplicaMayBeLost true if a replica that acknowledged writes may be unreachable while another is promoted. Writes
  * that only this replica received may then be lost, unless the group is lossless
  * @param seconds the duration of the fault; 0 if it is undone immediately after injection
  * @param setup prepares the test cluster for the fault
@@ -25,7 +25,7 @@ public record FaultScenario(
         String name,
         boolean runByDefault,
         Set<Engine> engines,
-        boolean hidesReplica,
+        boolean ackingReplicaMayBeLost,
         int seconds,
         Setup setup,
         Expectation expectation,
@@ -53,16 +53,16 @@ public record FaultScenario(
 
     /** A copy of this scenario that runs only when it is selected by name. */
     FaultScenario optIn() {
-        return new FaultScenario(name, false, engines, hidesReplica, seconds, setup, expectation, description);
+        return new FaultScenario(name, false, engines, ackingReplicaMayBeLost, seconds, setup, expectation, description);
     }
 
     /** A copy of this scenario for the given engines only. */
     FaultScenario onlyFor(Set<Engine> supported) {
-        return new FaultScenario(name, runByDefault, supported, hidesReplica, seconds, setup, expectation, description);
+        return new FaultScenario(name, runByDefault, supported, ackingReplicaMayBeLost, seconds, setup, expectation, description);
     }
 
-    /** A copy of this scenario with {@link #hidesReplica} set. */
-    FaultScenario hidingReplica() {
+    /** A copy of this scenario with {@link #ackingReplicaMayBeLost} set. */
+    FaultScenario withAckingReplicaLoss() {
         return new FaultScenario(name, runByDefault, engines, true, seconds, setup, expectation, description);
     }
 

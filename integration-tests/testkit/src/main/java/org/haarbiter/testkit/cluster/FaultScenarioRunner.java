@@ -183,7 +183,7 @@ public final class FaultScenarioRunner {
             FaultContext context = new FaultContext(cluster, random);
             before = cluster.api().group(TestCluster.GROUP);
             expected = scenario.expectation().of(context);
-            roles = context.primary().name() + " under " + context.leader();
+            roles = context.primary().name() + " with leader " + context.leader();
             notes.add("fault injected at " + Instant.now() + ", " + roles);
             faultNanos = System.nanoTime();
             FaultScenario.Undo undo = injection.inject(context);
@@ -352,17 +352,17 @@ public final class FaultScenarioRunner {
         boolean lossless = cluster.spec().engine().isSql();
         SortedSet<Long> forbiddenLosses = new TreeSet<>(checkResult.lost());
         if (!lossless) {
-            forbiddenLosses.removeIf(id -> scenario.hidesReplica() || !clients.waitedForReplica(id));
+            forbiddenLosses.removeIf(id -> scenario.ackingReplicaMayBeLost() || !clients.waitedForReplica(id));
         }
         if (!forbiddenLosses.isEmpty()) {
-            violations.add(forbiddenLosses.size() + " acknowledged writes are missing on the last primary, from "
+            violations.add(forbiddenLosses.size() + " acknowledged writes are missing on the final primary, IDs "
                     + forbiddenLosses.first() + " to " + forbiddenLosses.last());
         }
         long maxLossMillis = timing().leaseMillis() + LAG_MILLIS;
         if (!lossless && checkResult.lostMillis() > maxLossMillis) {
             violations.add(String.format(
                     Locale.ROOT,
-                    "of %d lost writes the oldest was acknowledged %.0f ms before its server's last (must be at most %d)",
+                    "%d writes were lost, from the last %.0f ms of a former primary (must be at most %d ms)",
                     checkResult.lost().size(),
                     checkResult.lostMillis(),
                     maxLossMillis));
@@ -385,7 +385,7 @@ public final class FaultScenarioRunner {
                 .limit(10)
                 .forEach(r -> violations.add(String.format(
                         Locale.ROOT,
-                        "a read of %s found %d where %d had been seen; it was %.0f ms old (must be at most %d)",
+                        "stale read from %s: got write %d, expected %d; stale by %.0f ms (must be at most %d ms)",
                         r.read().server(),
                         r.found(),
                         r.expected(),
@@ -452,7 +452,7 @@ public final class FaultScenarioRunner {
         text.append("\nswitches:\n");
         cluster.api().switches(TestCluster.GROUP).forEach(s -> text.append(s).append('\n'));
         text.append("\ngroup:\n").append(cluster.api().group(TestCluster.GROUP)).append('\n');
-        Files.writeString(directory.resolve("round.txt"), text);
+        Files.writeString(directory.resolve("report.txt"), text);
         return directory;
     }
 }

@@ -58,7 +58,7 @@ public final class FaultScenarios {
                             FaultScenarios::killPrimaryAndReplica,
                             s -> s.canPromote(s.replicas().size() - 1) ? SWITCH : EITHER,
                             "the primary's server is killed, and a replica's within 100 ms")
-                    .hidingReplica(),
+                    .withAckingReplicaLoss(),
             FaultScenario.of(
                             "kill-primary-during-resync",
                             2,
@@ -130,7 +130,7 @@ public final class FaultScenarios {
                             // had to be killed is promoted again in a new epoch.
                             s -> s.canPromote(replicasInOtherSites(s)) ? SWITCH : EITHER,
                             "the servers and clients of the primary's site, with the leader, are partitioned from the others")
-                    .hidingReplica(),
+                    .withAckingReplicaLoss(),
             FaultScenario.of(
                     "freeze-agent",
                     5,
@@ -261,7 +261,7 @@ public final class FaultScenarios {
                                     s.cluster().topology().siteHosts("south")),
                             s -> EITHER,
                             "north and south are partitioned from each other for 43 s; west reaches both")
-                    .hidingReplica()
+                    .withAckingReplicaLoss()
                     .optIn());
 
     private FaultScenarios() {}

@@ -102,7 +102,7 @@ public final class LargeFleet implements AutoCloseable {
         for (int number = 1; number <= masterCount; number++) {
             processes.put(number, masters.start(number, settings));
         }
-        await("a master leads", () -> api.status() != null);
+        await("a leader is elected", () -> api.status() != null);
     }
 
     /**
@@ -137,8 +137,8 @@ public final class LargeFleet implements AutoCloseable {
         while (!condition.getAsBoolean()) {
             for (ChildProcess process : processes.values()) {
                 if (!process.isAlive() || System.nanoTime() - deadline > 0) {
-                    throw new IOException("waited until " + description + ", but a master has exited, or "
-                            + TIMEOUT.toSeconds() + " s have passed; last response: " + process.logTail());
+                    throw new IOException("stopped waiting until " + description + ": a master exited or "
+                            + TIMEOUT.toSeconds() + " s passed. The master's log ends with:\n" + process.logTail());
                 }
             }
             TimeUnit.MILLISECONDS.sleep(Math.min(2_000, 100 + groups));
@@ -177,10 +177,10 @@ public final class LargeFleet implements AutoCloseable {
 
     /** Waits for a leader and submits the command. Throws if the command is rejected. */
     public void command(AdminCommand command) throws IOException, InterruptedException {
-        await("a master leads", () -> leader() != 0);
+        await("a leader is elected", () -> leader() != 0);
         CommandResult result = api.command(command);
         if (!result.accepted()) {
-            throw new IOException("the masters reject " + command + ": " + result.message());
+            throw new IOException("the masters rejected " + command + ": " + result.message());
         }
     }
 

@@ -49,8 +49,8 @@ public final class MemberFleet implements AutoCloseable {
     public static final String SEARCH = "search";
 
     /**
-     * A search cluster that the arbiter does not manage. It serves callers whose load must be isolated from the other
-     * callers.
+     * A search cluster that the arbiter does not manage. It isolates the marketing caller's searches from those of
+     * other callers.
      */
     public static final String MARKET = "market";
 
@@ -189,7 +189,7 @@ public final class MemberFleet implements AutoCloseable {
         if (stores != Stores.NONE) {
             // Start the slowest component first, before other processes compete with it for CPU time.
             clusters = cluster.servers().startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);
-            progress.accept("the search clusters run");
+            progress.accept("the search clusters are up");
             RocketMq rocketMq =
                     new RocketMq(workDir.resolve("rocketmq"), cluster.topology().clientHost());
             brokers = rocketMq;
@@ -199,12 +199,12 @@ public final class MemberFleet implements AutoCloseable {
             }
             secondGroup = cluster.addGroup(SECOND_GROUP, 9, TestClusterSpec.Engine.MYSQL)
                     .servers();
-            for (String centre : List.of("north", "south")) {
+            for (String site : List.of("north", "south")) {
                 caches.put(
-                        centre, cluster.addGroup("cache-" + centre, caches.size() + 1, TestClusterSpec.Engine.REDIS));
+                        site, cluster.addGroup("cache-" + site, caches.size() + 1, TestClusterSpec.Engine.REDIS));
             }
             ChildProcess unused = rocketMq.awaitMaster();
-            progress.accept("the caches and the brokers run");
+            progress.accept("the caches and the brokers are up");
         }
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
         cluster.recover(TIMEOUT);
@@ -225,13 +225,13 @@ public final class MemberFleet implements AutoCloseable {
         }
         service.start();
         awaitLine(workDir.resolve("member.log"), "member: http://" + SERVICE_ADDRESS);
-        for (String centre : caches.keySet()) {
-            cluster.api().awaitRecovered("cache-" + centre, TestCluster.EXTRA_GROUP_MEMBERS, TIMEOUT);
+        for (String site : caches.keySet()) {
+            cluster.api().awaitRecovered("cache-" + site, TestCluster.EXTRA_GROUP_MEMBERS, TIMEOUT);
         }
         if (clusters.size() == CLUSTERS) {
             cluster.api().awaitRecovered(SEARCH, CLUSTERS, TIMEOUT);
         }
-        progress.accept("the service runs");
+        progress.accept("the service is up");
     }
 
     /** Warms the service up, for callers that measure latencies. */
@@ -419,10 +419,10 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     /** The primary of a data centre's cache group. */
-    public DatabaseServer cachePrimary(String centre) {
+    public DatabaseServer cachePrimary(String site) {
         return primaryOf(
-                "cache-" + centre,
-                Objects.requireNonNull(caches.get(centre), centre).servers());
+                "cache-" + site,
+                Objects.requireNonNull(caches.get(site), site).servers());
     }
 
     /** The primary search cluster, which the service queries. */

@@ -57,7 +57,7 @@ public final class SiteLossScenario {
                 InMemoryGroups shards = new InMemoryGroups(cluster, groups, timing)) {
             awaitAll(
                     cluster,
-                    "every group is healthy and its names are served",
+                    "every group is healthy and its DNS records are served",
                     groups + 1,
                     SiteLossScenario::isHealthy);
             cluster.masters().transferLeadership("m1", TIMEOUT);
@@ -118,7 +118,7 @@ public final class SiteLossScenario {
             }
             if (millisSince(lossNanos) > TIMEOUT.toMillis()) {
                 throw new IllegalStateException(
-                        "not every group had its names served in " + TIMEOUT.toSeconds() + " s");
+                        "not every group had its DNS records served within " + TIMEOUT.toSeconds() + " s");
             }
             LockSupport.parkNanos(pollNanos(shards));
         }

@@ -149,7 +149,7 @@ public final class TestServers {
             case MARIADB -> ReplicatedGroup.start(servers, MariadbServer::new);
             case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
             case ELASTICSEARCH ->
-                throw new IllegalArgumentException("An additional group cannot be of Elasticsearch clusters.");
+                throw new IllegalArgumentException("An additional group cannot use Elasticsearch.");
         };
         resources.add(started);
         if (engine == TestClusterSpec.Engine.REDIS) {
