@@ -153,11 +153,11 @@ export function sitePlan(site, state) {
   const [movable, blocked] = [all.filter(move => !move.problem), all.filter(move => move.problem)];
   if (!all.length) return html`<p class="summary">No groups to move.</p>`;
   const moved = new Set(movable.map(move => move.group));
-  const pauses = (fleetStatus().data?.groups ?? []).filter(group => moved.has(group.name) && group.lastSuccessfulSwitch?.kind === 'switchover').map(group => group.lastSuccessfulSwitch.outage.totalMillis);
+  const outageMillis = (fleetStatus().data?.groups ?? []).filter(group => moved.has(group.name) && group.lastSuccessfulSwitch?.kind === 'switchover').map(group => group.lastSuccessfulSwitch.outage.totalMillis);
   const first = movable.filter(move => move.priority === movable[0].priority);
   return html`<ul class="plain plan">
     <li><b>${count(movable.length, 'group')} would move</b>${movable.length ? ': ' : ''}${[...Map.groupBy(movable, move => move.toSite)].map(([to, moves]) => `${moves.length} to ${to}`).join(', ')}</li>
-    ${pauses.length ? html`<li>Their last switchovers paused writes for ${duration(Math.min(...pauses))} to ${duration(Math.max(...pauses))} each.</li>` : nothing}
+    ${outageMillis.length ? html`<li>Their last switchovers paused writes for ${duration(Math.min(...outageMillis))} to ${duration(Math.max(...outageMillis))} each.</li>` : nothing}
     ${first.length < movable.length ? html`<li>Priority ${first[0].priority} moves first: ${count(first.length, 'group')}.</li>` : nothing}
     <li>${blocked.length ? html`<b class="state degraded">▲ ${blocked.length} blocked</b>: ${blocked.slice(0, MAX_NAMED_GROUPS).map(move => `${move.group} (${move.problem})`).join(', ')}${blocked.length > MAX_NAMED_GROUPS ? ', …' : ''}` : 'No group is blocked.'}</li></ul>`;
 }

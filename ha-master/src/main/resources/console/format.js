@@ -50,7 +50,7 @@ export const outageTotal = ({outage, outcome}) => !outage ? '–' : outage.total
 /** The columns of an outage. */
 export const OUTAGE_HEADERS = ['#Without writes', '#Detection', '#Failover'];
 
-/** The cells for {@link OUTAGE_HEADS}. @param {any} entry */
+/** The cells for {@link OUTAGE_HEADERS}. @param {any} entry */
 export const outageCells = entry => [outageTotal(entry), outageDuration(entry.outage?.detectionMillis, entry.outage?.lowerBound), outageDuration(entry.outage?.failoverMillis)];
 
 /** An outage that has ended, as a phrase. @param {any} outage */
@@ -66,10 +66,10 @@ export const masterSymbol = master => ({leader: '★ ', unreachable: '✕ '})[ma
 /** @param {number} ms */
 export const iso = ms => new Date(ms).toISOString();
 
-/** Formats a timestamp in UTC, with the local time as its tooltip. @param {number} ms @param {'day' | 'time' | 'fine'} precision */
+/** Formats a timestamp in UTC, with the local time as its tooltip. @param {number} ms @param {'day' | 'time' | 'millis'} precision */
 export function timestamp(ms, precision = 'time') {
   const utc = iso(ms);
-  const text = precision === 'fine' ? utc.slice(11, 23) : precision === 'time' ? utc.slice(11, 19) : `${utc.slice(0, 10)} ${utc.slice(11, 19)}`;
+  const text = precision === 'millis' ? utc.slice(11, 23) : precision === 'time' ? utc.slice(11, 19) : `${utc.slice(0, 10)} ${utc.slice(11, 19)}`;
   // Computed on hover: the first toLocaleString() call is slower than rendering the rest of the page.
   return html`<time datetime=${utc} @mouseenter=${event => { event.target.title = `Local time: ${new Date(ms).toLocaleString()}`; }}>${text}</time>`;
 }

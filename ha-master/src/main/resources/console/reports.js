@@ -19,7 +19,7 @@ const period = days => days === 1 ? '1 day' : `${days} days`;
 const nines = ratio => ratio >= 1 ? '∞' : (Math.floor(-Math.log10(1 - ratio) * 10) / 10).toFixed(1);
 
 /** Formats a number of groups as the subject of a sentence. @param {number} number @param {number} total */
-const share = (number, total) => !number ? 'No group' : number === total ? 'Every group' : `${number} of ${total} groups`;
+const groupsPhrase = (number, total) => !number ? 'No group' : number === total ? 'Every group' : `${number} of ${total} groups`;
 
 /** @param {string} title @param {any[]} lines @param {(name: string) => any} show */
 const availability = (title, lines, show) => html`<h2>${title}</h2>${table(title, ['Name', '#Without writes', '#Availability', '#Nines', '#Failures', '#Switchovers', '#Longest'],
@@ -39,7 +39,7 @@ export function reports() {
     .flatMap(([kind, lines]) => lines.map(line => [kind, line.name, line.availability, line.observedMillis, line.downMillis, line.failures, line.switchovers, line.maxMillis]))];
   return html`<div class="title"><h1>${failures ? count(failures, 'failure') : 'No failures'} in ${period(days)} ${fromMillis && groups.length ? html`<small>measured since ${timestamp(fromMillis, 'day')} UTC</small>` : nothing}</h1>
       <p class="actions">${DAYS.map(item => html`<a class="choice" aria-current=${item === days ? 'true' : nothing} href="/console/reports?days=${item}">${period(item)}</a>`)} ${saveButton('CSV', 'availability.csv', () => csv(rows()))}</p></div>
-    ${groups.length ? html`<p class="summary">${share(groups.length - worst.length, groups.length)} had no write outage.</p>` : nothing}
+    ${groups.length ? html`<p class="summary">${groupsPhrase(groups.length - worst.length, groups.length)} had no write outage.</p>` : nothing}
     ${sites.length > 1 ? availability('Sites', sites, name => name) : nothing}
     ${worst.length ? availability('Groups, worst first', worst.slice(0, MAX_ROWS), groupLink) : nothing}${omittedRows(worst.length, 'see the CSV')}
     ${outages.length ? html`<h2>Write outages</h2>${table('Outages', ['Start (UTC)', 'Group', ...OUTAGE_HEADERS, 'Switch', 'Actor', '~Reason'], outages.slice(0, MAX_ROWS).map(entry => [
@@ -61,7 +61,7 @@ export function drills() {
     ...outageCells(lastSwitch ?? {}), lastSwitch ? html`<a href=${groupPath(name, 'switches', lastSwitch.epoch)}>${transition(lastSwitch)}</a>` : '–',
     !lastSwitch ? '–' : lastSwitch.drill ? 'drill' : lastSwitch.kind, allowed,
     html`${allowed === 'none' ? nothing : button('drill', {group: name})}${allowed === 'kill' ? button('drill-kill', {group: name, epoch}) : nothing}`];
-  return html`<h1>${never && never < all.length ? `${share(never, all.length)} ${never === 1 ? 'has not' : 'have not'}` : `${never ? 'No' : 'Every'} group has`} switched within a year</h1>
+  return html`<h1>${never && never < all.length ? `${groupsPhrase(never, all.length)} ${never === 1 ? 'has not' : 'have not'}` : `${never ? 'No' : 'Every'} group has`} switched within a year</h1>
     <p class="summary">A recent switch shows that another member can take over. The oldest is listed first.</p>
     ${filter('Filter by name', found.length, all.length)}
     ${table('Last successful switches', ['Group', 'Last switch', ...OUTAGE_HEADERS, 'Switch', 'Type', 'Drills allowed', 'Actions'], found.slice(0, MAX_ROWS).map(row))}${omittedRows(found.length, 'use the filter')}`;

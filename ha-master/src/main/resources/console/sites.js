@@ -16,12 +16,12 @@ export function sites() {
   const status = fleetStatus().data;
   if (!status) return placeholder(fleetStatus(), 'the sites');
   if (!status.sites.length) return html`<h1>No sites yet</h1><p>A site appears with the first adopted group that has a member there.</p>`;
-  const troubledPrimaries = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
+  const primariesWithProblems = site => status.groups.filter(group => group.site === site && ['down', 'degraded'].includes(group.state)).length;
   const unhealthyMembers = site => status.groups.flatMap(group => group.health.unhealthySites).filter(name => name === site.name).length;
   const unreachable = status.sites.filter(site => unreachableGroups(site.name)).map(site => site.name);
   return html`<h1 class=${unreachable.length ? 'degraded' : ''}>${stalePrefix()}${unreachable.length ? `Members in ${unreachable.join(' and ')} are unreachable` : `${status.sites.length === 1 ? 'The site is' : `All ${status.sites.length} sites are`} reachable`}</h1>
     ${table('Sites', ['Site', '#Primaries', '#Members', '#Unhealthy members', '#Primaries with problems', '#Unreachable groups', 'State', 'Actions'], status.sites.map(site => [
-      html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, unhealthyMembers(site), troubledPrimaries(site.name), unreachableGroups(site.name),
+      html`<a href=${sitePath(site.name)}>${site.name}</a>`, site.primaries, site.members, unhealthyMembers(site), primariesWithProblems(site.name), unreachableGroups(site.name),
       [site.paused ? '‖ Paused' : '', STAGES[site.evacuation] ?? site.evacuation].filter(Boolean).join(', ') || '–',
       html`${button(site.paused ? 'resume' : 'pause', {site: site.name})}${button('evacuate', {site: site.name})}`]))}`;
 }

@@ -39,8 +39,8 @@ function timeline(all) {
   const end = Math.max(1, ...all.map(bar => bar.toMillis));
   const long = all.find(bar => length(bar) > MAX_SHARE * end && length(bar) < end);
   // The compressed phase is as wide as all others together.
-  const saved = long ? 2 * length(long) - end : 0;
-  const x = ms => left + (ms - (long ? saved * Math.min(1, Math.max(0, ms - long.fromMillis) / length(long)) : 0)) * (width - left - right) / (end - saved);
+  const omittedMillis = long ? 2 * length(long) - end : 0;
+  const x = ms => left + (ms - (long ? omittedMillis * Math.min(1, Math.max(0, ms - long.fromMillis) / length(long)) : 0)) * (width - left - right) / (end - omittedMillis);
   return html`<h2>Timeline</h2><div class="scroll" tabindex="0" role="region" aria-label="Timeline"><svg class="timeline" viewBox="0 0 ${width} ${all.length * ROW_HEIGHT + 4}" width=${width} role="img"
     aria-label=${all.map(bar => `${bar.name}: ${duration(length(bar))}`).join(', ')}>${all.map((bar, i) => svg`<g transform="translate(0 ${i * ROW_HEIGHT})">
       <line class="tick" x1="0" x2=${width} y1=${ROW_HEIGHT} y2=${ROW_HEIGHT}/><text y="17">${bar.name}</text>
@@ -103,5 +103,5 @@ export function switchDetails(group, epoch) {
       ${Object.keys(entry.evidence).length ? html`<section><h2>Member states at the start</h2>${table('Evidence', ['Member', '~State'], Object.entries(entry.evidence).map(([member, state]) => [member, withPositions(state)]), true)}</section>` : nothing}
       ${live?.dns.desired.length ? html`<section><h2>Current DNS state by server</h2>${groupRecords(live.dns)}</section>` : nothing}</div>
     <h2>Steps, hooks and notes</h2>${table('Steps', ['Time', '#Elapsed', 'Step', '~Message', '#Log index'],
-      entry.events.map(event => [timestamp(event.timestampMillis, 'fine'), duration(event.timestampMillis - entry.events[0].timestampMillis), event.kind, eventMessage(event), event.index]), true)}`;
+      entry.events.map(event => [timestamp(event.timestampMillis, 'millis'), duration(event.timestampMillis - entry.events[0].timestampMillis), event.kind, eventMessage(event), event.index]), true)}`;
 }

@@ -155,11 +155,11 @@ final class EndpointCommand extends ParentCommand {
     private static String describe(EndpointGroupSpec.Check check) {
         String kind = check.kind().toUpperCase(Locale.ROOT) + " port " + check.port();
         if (check.path().isEmpty()) {
-            return kind + (check.host().isEmpty() ? "" : " as " + check.host());
+            return kind + (check.host().isEmpty() ? "" : ", host " + check.host());
         }
-        return kind + " " + check.path() + (check.host().isEmpty() ? "" : " of " + check.host()) + ", status "
+        return kind + " " + check.path() + (check.host().isEmpty() ? "" : ", host " + check.host()) + ", status "
                 + (check.expectedStatus() == 0 ? "200 to 399" : check.expectedStatus())
-                + (check.expectedBody().isEmpty() ? "" : ", body with '" + check.expectedBody() + "'");
+                + (check.expectedBody().isEmpty() ? "" : ", body contains '" + check.expectedBody() + "'");
     }
 
     @Command(

@@ -167,15 +167,15 @@ final class GroupCommand extends ParentCommand {
                             : ", primary " + view.primary() + ", epoch " + view.epoch() + ", "
                                     + view.guarantees().durability()));
             hactl.problemPrinter().print(view.problems());
-            RegistrationView expected = view.registration();
-            if (expected != null) {
-                out.println("Registered:      " + expected.engine() + " at " + String.join(", ", expected.members())
-                        + ", durability " + expected.durability() + " (" + expected.actor() + ": " + expected.reason()
+            RegistrationView registration = view.registration();
+            if (registration != null) {
+                out.println("Registered:      " + registration.engine() + " at " + String.join(", ", registration.members())
+                        + ", durability " + registration.durability() + " (" + registration.actor() + ": " + registration.reason()
                         + ")");
                 out.println("Missing agents:  "
-                        + (expected.pendingMembers().isEmpty()
+                        + (registration.pendingMembers().isEmpty()
                                 ? "none"
-                                : String.join(", ", expected.pendingMembers())
+                                : String.join(", ", registration.pendingMembers())
                                         + " (start ha-agent beside these servers)"));
             }
             if (!view.phase().equals("steady") && !view.phase().equals("none")) {

@@ -117,9 +117,9 @@ final class GroupMoveCommand extends MutatingCommand {
         sendToTarget(target, new AdminCommand.ReserveGroup(group, from, view.epoch(), user(), reason()));
         List<String> addresses =
                 view.members().stream().map(member -> member.address()).toList();
-        GroupRegistration expected =
+        GroupRegistration registration =
                 new GroupRegistration(view.engine(), view.guarantees().positionKind(), addresses);
-        sendToTarget(target, new AdminCommand.RegisterGroup(group, expected, settings.policy(), user(), reason()));
+        sendToTarget(target, new AdminCommand.RegisterGroup(group, registration, settings.policy(), user(), reason()));
         awaitAdoptable(target);
         List<TrafficClassSpec> classes = settings.trafficClasses() == null ? List.of() : settings.trafficClasses();
         CommandResult releaseResult;
@@ -188,13 +188,13 @@ final class GroupMoveCommand extends MutatingCommand {
 
     /** Waits until the target cluster could adopt the group immediately. Until then, the source cluster manages it. */
     private void awaitAdoptable(AdminClient target) throws CliException {
-        RegistrationView expected = fetchGroup(target, group).registration();
-        if (expected != null && !expected.pendingMembers().isEmpty()) {
+        RegistrationView registration = fetchGroup(target, group).registration();
+        if (registration != null && !registration.pendingMembers().isEmpty()) {
             throw new CliException(
                     ExitCode.INCOMPLETE,
                     "group '" + group + "' is reserved in cluster " + to
                             + ", which has no heartbeat from the agents of "
-                            + String.join(", ", expected.pendingMembers()) + " yet. Add " + agentAddresses(target)
+                            + String.join(", ", registration.pendingMembers()) + " yet. Add " + agentAddresses(target)
                             + " to 'masters' in their settings, keep the old entries, reload the agents, and "
                             + RETRY_HINT);
         }

@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "log",
         description = {
-            "Shows the audit log of switches and other events. A switch has its write outage, the"
+            "Shows the audit log of switches and other events. For a switch, shows the write outage, the"
                     + " operator or rule that started it, the state of each member, the timed steps, and whether"
                     + " data was lost.",
             "By default, lists one switch per line, newest first; --switch, --full or --limit 1 show"
@@ -210,7 +210,7 @@ final class LogCommand extends ArbiterCommand {
             throw new CliException(
                     ExitCode.NOT_FOUND,
                     "no switch of epoch " + epoch + " of group '" + log.group()
-                            + "' is in the leader's audit log (another master's file may reach further back)");
+                            + "' is in the leader's audit log (another master's file may have older entries)");
         }
         if (epoch > 0 || full || limit == 1) {
             boolean first = true;
@@ -227,8 +227,8 @@ final class LogCommand extends ArbiterCommand {
         if (log.hasMore() && limit > 1) {
             out().println("(for older entries: --limit N)");
         } else if (log.truncatedAtMillis() > 0 && !log.hasMore()) {
-            out().println("(the log was read back to " + TablePrinter.dateTime(log.truncatedAtMillis())
-                    + ": --since DURATION reads further)");
+            out().println("(entries before " + TablePrinter.dateTime(log.truncatedAtMillis())
+                    + " were not searched; use --since DURATION)");
         }
     }
 

@@ -207,7 +207,7 @@ public final class SentinelReader {
             return new CliException(
                     ExitCode.USAGE,
                     "the Sentinel " + address + " denies access to "
-                            + (credentials == null ? "the user default" : credentials.user()) + ": " + message
+                            + (credentials == null ? "the default user" : credentials.user()) + ": " + message
                             + " (the user must be allowed +sentinel)");
         }
         boolean unknownCommand = message.toLowerCase(Locale.ROOT).contains("unknown command");

@@ -97,7 +97,7 @@ class GroupApplyTest {
     @Test
     void removesTrafficClassesMissingFromFile() throws IOException {
         hactl("traffic-class", "set", "orders", "old", "--follow", "replicas", REASON);
-        String withoutClasses = file("silent.yaml", "groups: {orders: {priority: 5}}");
+        String withoutClasses = file("no-classes.yaml", "groups: {orders: {priority: 5}}");
         String otherClasses = file("none.yaml", "groups: {orders: {traffic-classes: {new: {follow: primary}}}}");
 
         assertThat(hactl("group", "apply", "-f", withoutClasses, REASON).out()).contains("0 changed");
@@ -221,7 +221,7 @@ class GroupApplyTest {
 
     /** Reads and deletes the draft file that hactl's message names. */
     private static String readSavedDraft(HactlResult result) throws IOException {
-        Matcher file = Pattern.compile("kept for hactl group apply -f (\\S+)").matcher(result.err());
+        Matcher file = Pattern.compile("to retry, run hactl group apply -f (\\S+)").matcher(result.err());
         assertThat(file.find()).as(result.err()).isTrue();
         Path path = Path.of(file.group(1));
         String content = Files.readString(path);

@@ -891,7 +891,7 @@ class HactlTest {
         assertThat(hactl("endpoint", "set", "web", endpointFile(WEB), REASON).out())
                 .contains(
                         "set: n-1 10.1.0.1 in n1, n-2 10.1.0.2 in n1, s-1 2001:db8::1 in s1; all of the healthy endpoints,"
-                                + " at least 1; HTTP port 8080 /up, status 200 to 399, body with 'ok' every 2000 ms");
+                                + " at least 1; HTTP port 8080 /up, status 200 to 399, body contains 'ok' every 2000 ms");
         assertThat(hactl("endpoint", "list").out()).containsPattern("web +0/3 +n-1, n-2, s-1 +all +HTTP port 8080 /up");
         assertThat(hactl("endpoint", "show", "web").out())
                 .contains("ENDPOINT_UNCHECKED web: n-1 (10.1.0.1)")
@@ -902,7 +902,7 @@ class HactlTest {
         assertThat(show.code()).as(show.err()).isZero();
         assertThat(show.out())
                 .contains("Endpoints web, mode all, min-healthy 1, TTL 5 s")
-                .contains("Check: HTTP port 8080 /up, status 200 to 399, body with 'ok', every 2000 ms, timeout"
+                .contains("Check: HTTP port 8080 /up, status 200 to 399, body contains 'ok', every 2000 ms, timeout"
                         + " 1000 ms, rise 2, fall 3")
                 .contains("ENDPOINT_UNHEALTHY web: n-2 (10.1.0.2) is unhealthy: m1: connecting: refused")
                 .containsPattern("ENDPOINT_CAPACITY_EXCEEDED web: .*900, 100 more")

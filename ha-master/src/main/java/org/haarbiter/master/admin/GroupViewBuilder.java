@@ -289,7 +289,7 @@ final class GroupViewBuilder {
 
     private Stream<MemberReport> allReports() {
         return Stream.concat(
-                reports.values().stream().map(ReceivedReport::report), snapshot.unattached().values().stream());
+                reports.values().stream().map(ReceivedReport::report), snapshot.unconnected().values().stream());
     }
 
     private String unit() {

@@ -193,8 +193,7 @@ final class LeaderProxy {
                 }
             }
             int status = connection.getResponseCode();
-            // The reader was already authorized here, so only a leader of an older version without these queries denies
-            // access.
+            // This master has authorized the caller, so a denial means that an older leader does not support the query.
             boolean deniedByOldLeader = !isCommand && (status == 401 || status == 403);
             return readReply(connection, status == 307 || deniedByOldLeader ? Kind.NO_LEADER.status() : status);
         } catch (IOException e) {

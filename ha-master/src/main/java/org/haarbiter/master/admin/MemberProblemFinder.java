@@ -65,12 +65,12 @@ final class MemberProblemFinder {
     }
 
     private List<Problem> findWithoutReport(String member, String role) {
-        MemberReport unattached = snapshot.unattached().get(member);
+        MemberReport unconnected = snapshot.unconnected().get(member);
         // A master that has just started has not had time to receive heartbeats.
         boolean justStarted =
                 snapshot.nowNanos() - snapshot.leadership().listeningSinceNanos() < observed.heartbeatTimeoutNanos();
-        return unattached != null
-                ? List.of(escalateIfPrimary(unattachedProblem(unattached), role))
+        return unconnected != null
+                ? List.of(escalateIfPrimary(unconnectedProblem(unconnected), role))
                 : justStarted
                         ? List.of()
                         : List.of(escalateIfPrimary(agentUnreachable("since " + masterInfo.name() + " started"), role));
@@ -81,9 +81,9 @@ final class MemberProblemFinder {
         MemberReport report = lastReport.report();
         boolean fresh = observed.isFresh(member);
         List<Problem> found = new ArrayList<>();
-        MemberReport unattached = snapshot.unattached().get(member);
-        if (!fresh && unattached != null) {
-            found.add(escalateIfPrimary(unattachedProblem(unattached), role));
+        MemberReport unconnected = snapshot.unconnected().get(member);
+        if (!fresh && unconnected != null) {
+            found.add(escalateIfPrimary(unconnectedProblem(unconnected), role));
         } else if (!fresh) {
             found.add(escalateIfPrimary(
                     unreachableProblem(member, Views.seconds(snapshot.nowNanos() - lastReport.arrivedNanos())), role));
@@ -142,18 +142,18 @@ final class MemberProblemFinder {
      * Describes a server that its agent has not connected to. The agent itself is running, so the remedy concerns the
      * server.
      */
-    private static Problem unattachedProblem(MemberReport unattached) {
-        if (unattached.state() == ServerState.REJECTING) {
+    private static Problem unconnectedProblem(MemberReport unconnected) {
+        if (unconnected.state() == ServerState.REJECTING) {
             return Problem.warning(
                     ProblemCode.SERVER_REJECTS_CLIENTS,
                     Problem.withPeriod(
-                            "The server has rejected its agent since the agent started: " + unattached.detail()),
+                            "The server has rejected its agent since the agent started: " + unconnected.detail()),
                     "Remove the cause. The agent connects automatically.");
         }
         return Problem.warning(
                 ProblemCode.AGENT_NOT_CONNECTED,
                 Problem.withPeriod(
-                        "The agent has not connected to its server since it started: " + unattached.detail()),
+                        "The agent has not connected to its server since it started: " + unconnected.detail()),
                 "Start the server, or correct the address and account in the agent's settings.");
     }
 
@@ -259,7 +259,7 @@ final class MemberProblemFinder {
                         Problem.critical(
                                 ProblemCode.PRIMARY_ROLLED_BACK,
                                 "The primary has less data than it reported before, as after a restore from a snapshot.",
-                                "Fail over to a member that has the newer data, or wait until the stream has been applied again."));
+                                "Fail over to a member that has the newer data, or, for Elasticsearch, wait until the stream is reapplied."));
             }
             return;
         }

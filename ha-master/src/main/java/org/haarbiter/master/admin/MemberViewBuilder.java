@@ -45,7 +45,7 @@ final class MemberViewBuilder {
         MemberReport report = lastReport.report();
         boolean fresh = observed.isFresh(member);
 
-        MemberReport unattached = snapshot.unattached().get(member);
+        MemberReport unconnected = snapshot.unconnected().get(member);
         Goal goal = arbiter.goal(name, member);
         return new MemberView(
                 member,
@@ -55,7 +55,7 @@ final class MemberViewBuilder {
                 role,
                 fresh
                         ? Views.label(report.state())
-                        : unattached != null ? Views.label(unattached.state()) : "unreachable",
+                        : unconnected != null ? Views.label(unconnected.state()) : "unreachable",
                 isHealthy(role, lastReport),
                 report.detail(),
                 new MemberView.Writes(
@@ -99,16 +99,16 @@ final class MemberViewBuilder {
     }
 
     private MemberView unreportedMemberView(String member, @Nullable Member recorded, String role) {
-        MemberReport unattached = snapshot.unattached().get(member);
+        MemberReport unconnected = snapshot.unconnected().get(member);
         return new MemberView(
                 member,
-                recorded != null ? recorded.site() : unattached != null ? unattached.site() : "",
+                recorded != null ? recorded.site() : unconnected != null ? unconnected.site() : "",
                 recorded != null
                         ? recorded.address().toString()
-                        : unattached != null ? unattached.address().toString() : "",
+                        : unconnected != null ? unconnected.address().toString() : "",
                 "",
                 role,
-                unattached != null ? Views.label(unattached.state()) : "unreachable",
+                unconnected != null ? Views.label(unconnected.state()) : "unreachable",
                 false,
                 "",
                 new MemberView.Writes(false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0),

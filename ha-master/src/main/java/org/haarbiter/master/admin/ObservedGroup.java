@@ -72,7 +72,7 @@ final class ObservedGroup {
     /** The members that are recorded or have reported. */
     SortedSet<String> memberNames() {
         TreeSet<String> memberNames = new TreeSet<>(reports.keySet());
-        memberNames.addAll(snapshot.unattached().keySet());
+        memberNames.addAll(snapshot.unconnected().keySet());
         if (group != null) {
             memberNames.addAll(group.members().keySet());
         }

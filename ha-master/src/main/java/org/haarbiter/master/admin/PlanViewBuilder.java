@@ -115,7 +115,7 @@ final class PlanViewBuilder {
             if (!sameKind || !switchView.outcome().equals("completed")) {
                 continue;
             }
-            // The primary serves writes until an operator's switch begins, so there is nothing to detect.
+            // Exclude detection time: the primary accepts writes until an operator's switch begins.
             OutageView outage = switchView.outage();
             Long failoverMillis = outage == null ? null : outage.failoverMillis();
             if (failoverMillis != null) {

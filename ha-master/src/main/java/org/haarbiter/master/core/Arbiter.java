@@ -146,7 +146,7 @@ public final class Arbiter {
         MemberReport report = heartbeat.report();
         GroupTracker tracker = trackers.getOrCreate(report.group());
         Group group = tracker.group();
-        // Its positions are not comparable with the other members'. Before adoption, the adoption rule reports this.
+        // Positions of different engines cannot be compared. Before adoption, the adoption rule reports a mismatch.
         return group == null || group.positionKind() == report.positionKind()
                 ? tracker.recordHeartbeat(heartbeat, arrivedNanos, liveness.listeningSinceNanos())
                 : Problem.warning(
@@ -543,7 +543,7 @@ public final class Arbiter {
                 group,
                 state,
                 tracker.reports(),
-                tracker.unattachedReports(nowNanos),
+                tracker.unconnectedReports(nowNanos),
                 tracker.activeClusters(nowNanos),
                 tracker.history(),
                 tracker.maxGapNanos(nowNanos),

@@ -22,7 +22,7 @@ import org.haarbiter.master.core.observed.NodeReportAggregator;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
-import org.haarbiter.master.core.observed.UnattachedAgents;
+import org.haarbiter.master.core.observed.UnconnectedAgents;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.ServingSelector;
@@ -49,7 +49,7 @@ final class GroupTracker {
     private final WriteAvailabilityTracker writeAvailability;
     private HeartbeatFilter heartbeatFilter = new HeartbeatFilter();
     private EpochReports epochs = new EpochReports();
-    private final UnattachedAgents unattached = new UnattachedAgents();
+    private final UnconnectedAgents unconnected = new UnconnectedAgents();
     private final TreeMap<String, ReceivedReport> reports = new TreeMap<>();
 
     /** Aggregates the node reports of members that are clusters of several servers. */
@@ -147,12 +147,12 @@ final class GroupTracker {
             return null;
         }
         if (!report.serverReached()) {
-            unattached.recordHeartbeat(heartbeat, arrivedNanos);
+            unconnected.recordHeartbeat(heartbeat, arrivedNanos);
             epochs.record(heartbeat, arrivedNanos, heartbeatTimeoutNanos);
             backoff.reset();
             return null;
         }
-        unattached.onAttached(heartbeat);
+        unconnected.onConnected(heartbeat);
         HeartbeatFilter.Admission admission =
                 heartbeatFilter.admit(heartbeat, adopted, arrivedNanos, listeningSinceNanos, heartbeatTimeoutNanos);
         if (admission == HeartbeatFilter.Admission.DEFER) {
@@ -277,13 +277,13 @@ final class GroupTracker {
         history.clear();
     }
 
-    void expireUnattached(long beforeNanos) {
-        unattached.expireBefore(beforeNanos);
+    void expireUnconnected(long beforeNanos) {
+        unconnected.expireBefore(beforeNanos);
     }
 
     /** True if an agent has reported, whether or not it reached its server. */
     boolean hasReports() {
-        return !reports.isEmpty() || !unattached.isEmpty();
+        return !reports.isEmpty() || !unconnected.isEmpty();
     }
 
     /** True if no report has arrived since the given time and no entry is being committed. */
@@ -310,8 +310,8 @@ final class GroupTracker {
     }
 
     /** The reports of reachable agents that have not connected to their servers, by member. */
-    SortedMap<String, MemberReport> unattachedReports(long nowNanos) {
-        return unattached.reportsSince(nowNanos - heartbeatTimeoutNanos);
+    SortedMap<String, MemberReport> unconnectedReports(long nowNanos) {
+        return unconnected.reportsSince(nowNanos - heartbeatTimeoutNanos);
     }
 
     /** Describes the recent report of each node of a clustered member; empty if the member is a single server. */

@@ -58,14 +58,14 @@ final class GroupTrackers {
     }
 
     /**
-     * Drops unattached agents and never-adopted groups after their heartbeats stop. They would otherwise be listed
+     * Drops {@code UnconnectedAgents} and never-adopted groups after their heartbeats stop. They would otherwise be listed
      * until this master exits.
      */
     void expireIdle(ClusterState state, long listeningSinceNanos, long nowNanos) {
         long heartbeatTimeoutNanos = Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
         boolean listenedLongEnough = nowNanos - listeningSinceNanos >= EXPIRY_NANOS;
         trackers.values().removeIf(tracker -> {
-            tracker.expireUnattached(nowNanos - 2 * heartbeatTimeoutNanos);
+            tracker.expireUnconnected(nowNanos - 2 * heartbeatTimeoutNanos);
             if (tracker.group() != null) {
                 return false;
             }

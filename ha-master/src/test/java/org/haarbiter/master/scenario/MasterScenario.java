@@ -68,8 +68,8 @@ import org.haarbiter.master.dns.GroupRecordPlanner;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Plays one transcript against three masters' cores and one log. Column 0 holds inputs and comments, what the cores said is
- * indented. Time is a number; each wait is cut into heartbeats of {@value #HEARTBEAT_MILLIS} ms. The verbs are in docs/contributing/development.md.
+ * Runs one scenario file against three masters that share a log. Inputs and comments start in column 0; outputs are
+ * indented. Time is simulated, with a heartbeat every {@value #HEARTBEAT_MILLIS} ms. The verbs are listed in docs/contributing/development.md.
  */
 final class MasterScenario {
     static final int HEARTBEAT_MILLIS = 100;

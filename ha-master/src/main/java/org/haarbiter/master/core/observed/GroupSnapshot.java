@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param group the group's replicated state; null until it is adopted
  * @param state the replicated state of the whole fleet
  * @param reports the latest report of each member, by name
- * @param unattached the reports of reachable agents that have not connected to their servers since they started, by
+ * @param unconnected the reports of reachable agents that have not connected to their servers since they started, by
  *     member
  * @param activeClusters the members for which a node's agent recently reported that the cluster is active
  * @param positions the positions that the group's primaries have reported
@@ -53,7 +53,7 @@ public record GroupSnapshot(
         @Nullable Group group,
         ClusterState state,
         SortedMap<String, ReceivedReport> reports,
-        SortedMap<String, MemberReport> unattached,
+        SortedMap<String, MemberReport> unconnected,
         SortedSet<String> activeClusters,
         PositionHistory positions,
         SortedMap<String, Long> maxGapNanos,
@@ -157,7 +157,7 @@ public record GroupSnapshot(
                 pendingMembers.remove(lastReport.report().address());
             }
         }
-        unattached.values().forEach(report -> pendingMembers.remove(report.address()));
+        unconnected.values().forEach(report -> pendingMembers.remove(report.address()));
         return pendingMembers;
     }
 

@@ -83,8 +83,8 @@ public final class AdoptionRule {
             return unsupported;
         }
         List<ReceivedReport> members = List.copyOf(snapshot.reports().values());
-        if (!snapshot.unattached().isEmpty()) {
-            return new Block(unattachedMessage(snapshot));
+        if (!snapshot.unconnected().isEmpty()) {
+            return new Block(unconnectedMessage(snapshot));
         }
         GroupTombstone tombstone = snapshot.tombstone();
         for (ReceivedReport lastReport : members) {
@@ -227,8 +227,8 @@ public final class AdoptionRule {
      * Explains that adoption waits for agents that have not connected to their servers. Part of a group is not enough,
      * because an unseen server may be its primary.
      */
-    private static String unattachedMessage(GroupSnapshot snapshot) {
-        List<String> names = List.copyOf(snapshot.unattached().keySet());
+    private static String unconnectedMessage(GroupSnapshot snapshot) {
+        List<String> names = List.copyOf(snapshot.unconnected().keySet());
         return names.size() == 1
                 ? "not adopted: the agent of " + names.get(0) + " has not connected to its server yet"
                 : "not adopted: the agents of " + String.join(", ", names) + " have not connected to their servers yet";

@@ -250,7 +250,7 @@ public final class CandidateSelector {
         return reset
                 ? "writes that " + primary
                         + " acknowledged during or after its log reset or restore may be lost (after a reset,"
-                        + " a rebuild saves its new log to a file); earlier writes are kept"
+                        + " a rebuild exports them to a file); no earlier write is lost"
                 : "lossless";
     }
 

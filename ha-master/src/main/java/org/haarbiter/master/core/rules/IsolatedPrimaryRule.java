@@ -33,7 +33,7 @@ final class IsolatedPrimaryRule {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         if (primary == null || !replicasReceiveNothing(snapshot)) {
-            return new Skip(group.primary() + " is not cut off from replicas that could continue without it");
+            return new Skip(group.primary() + " is not partitioned from its replicas, or they could not take over");
         }
         long shortfallNanos = primary.since().acksShortfallNanos();
         long blockedMillis = Math.max(

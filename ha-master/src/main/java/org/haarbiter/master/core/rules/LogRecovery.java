@@ -86,7 +86,7 @@ public final class LogRecovery {
                 .toList();
         Remedy promote = Remedy.manualAdoption(snapshot, "", "If no other member has newer data");
         return new Block(
-                "too few agents have reported since this master started to rule out a newer epoch than " + group.epoch()
+                "since this master started, too few agents have reported to rule out an epoch newer than " + group.epoch()
                         + ", which would be missing from a log restored from a backup",
                 promote.precededBy("Start the agents of " + String.join(", ", missing) + "."));
     }

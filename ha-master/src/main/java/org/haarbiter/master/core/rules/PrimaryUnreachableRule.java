@@ -19,12 +19,12 @@ final class PrimaryUnreachableRule {
         if (!snapshot.isUnreachable(primary)) {
             return new Skip(primary + " is reachable");
         }
-        MemberReport unattached = snapshot.unattached().get(primary);
+        MemberReport unconnected = snapshot.unconnected().get(primary);
         String cause =
                 "no heartbeat from " + primary + " for " + snapshot.nanosSinceHeartbeat(primary) / 1_000_000 + " ms"
-                        + (unattached == null
+                        + (unconnected == null
                                 ? ""
-                                : " (its agent runs, but cannot query the server: " + unattached.detail() + ")");
+                                : " (its agent runs, but cannot query the server: " + unconnected.detail() + ")");
         String grantingPeer = snapshot.leaseGrantingPeer();
         if (grantingPeer != null) {
             return new Block(
@@ -58,7 +58,7 @@ final class PrimaryUnreachableRule {
             }
             if (group.durability() != Durability.LOSSLESS) {
                 return new Block(cause + "; but replica " + replica.name() + " is still in contact with its server, so "
-                        + (unattached == null ? "its agent is down or partitioned and " : "")
+                        + (unconnected == null ? "its agent is down or partitioned and " : "")
                         + "the server may be accepting writes");
             }
             // A partitioned agent fences its server when the lease expires, which stops new writes. If writes still

@@ -97,7 +97,7 @@ final class SemiSyncRules {
                         snapshot,
                         desired,
                         group.durability() == Durability.LOSSLESS
-                                ? group.replicas().size() + " replicas"
+                                ? "the group has " + group.replicas().size() + " replicas"
                                 : "the group is " + group.policy().describe(group.positionKind()))
                 : new Skip("the required acks do not exceed the desired acks");
     }

@@ -120,12 +120,12 @@ public record EndpointCheck(
         return switch (kind) {
             case TCP -> "TCP port " + port;
             case TLS ->
-                "TLS port " + port + (host.isEmpty() ? "" : " as " + host) + (verifyCertificate ? ", trusted" : "");
+                "TLS port " + port + (host.isEmpty() ? "" : ", host " + host) + (verifyCertificate ? ", certificate verified" : "");
             case HTTP, HTTPS ->
-                kind + " port " + port + " " + path + (host.isEmpty() ? "" : " of " + host) + ", status "
+                kind + " port " + port + " " + path + (host.isEmpty() ? "" : ", host " + host) + ", status "
                         + (expectedStatus == 0 ? "200 to 399" : Integer.toString(expectedStatus))
-                        + (expectedBody.isEmpty() ? "" : ", body with '" + expectedBody + "'")
-                        + (verifyCertificate ? ", trusted" : "");
+                        + (expectedBody.isEmpty() ? "" : ", body contains '" + expectedBody + "'")
+                        + (verifyCertificate ? ", certificate verified" : "");
         };
     }
 }

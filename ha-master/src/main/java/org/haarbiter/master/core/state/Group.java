@@ -61,8 +61,8 @@ public record Group(
      * @param minPosition the position that every candidate of a lossless group must have: the last candidate's position when
      *     it was selected. Otherwise a write that only the last candidate had would be lost if it died before
      *     replicating it
-     * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every list
-     *     that the primary's agent has contains them all, so one denial is enough. Empty until that agent has confirmed
+     * @param peers the members whose agents must all renew the lease when the primary runs without masters. Every peer
+     *     list that its agent may be using includes them, so a denial by any one of them ends the lease. Empty until that agent has confirmed
      *     a list; without a list there is no peer lease
      * @param unmanagedAcks describes the clients outside the group that may have acknowledged writes which the replicas
      *     are missing; empty if there are none. Otherwise {@code requiredAcks} proves nothing

@@ -462,9 +462,9 @@ public final class MemberEntries {
             if (current == null || !current.members().containsKey(member) || member.equals(current.primary())) {
                 return state;
             }
-            OperatorOverrides.Fenced order = new OperatorOverrides.Fenced(actor, reason, timestampMillis);
+            OperatorOverrides.Fenced fenced = new OperatorOverrides.Fenced(actor, reason, timestampMillis);
             return state.with(
-                    current.withOverrides(current.maintenance().overrides().withFenced(member, order)),
+                    current.withOverrides(current.maintenance().overrides().withFenced(member, fenced)),
                     event(
                             index,
                             this,

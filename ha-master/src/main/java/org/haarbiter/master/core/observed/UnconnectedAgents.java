@@ -11,7 +11,7 @@ import org.haarbiter.common.model.MemberReport;
  * server state, so they neither replace the server's last report nor reset its heartbeat timeout. They are kept to
  * explain that to operators. Confined to the arbiter's thread.
  */
-public final class UnattachedAgents {
+public final class UnconnectedAgents {
     private record LastHeartbeat(MemberReport report, long session, long arrivedNanos) {}
 
     /** The reports, by member. For a cluster with several agents this is the newest report of any of them. */
@@ -23,7 +23,7 @@ public final class UnattachedAgents {
     }
 
     /** Records that this agent now reports on its server. */
-    public void onAttached(Heartbeat heartbeat) {
+    public void onConnected(Heartbeat heartbeat) {
         if (heartbeats.isEmpty()) {
             return;
         }
