@@ -24,9 +24,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.os.BuildVersion;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.api.MemberServer;
-import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
@@ -390,7 +390,7 @@ public final class MemberMain implements Runnable {
     /** Runs the task for each shard in parallel, because it mostly waits for disks. */
     private static void forEachShard(List<Shard> shards, ShardTask task) throws ShardException, InterruptedException {
         ExecutorService executor =
-                Executors.newFixedThreadPool(SCHEMA_THREADS, runnable -> DaemonThreads.create("schema", runnable));
+                Executors.newFixedThreadPool(SCHEMA_THREADS, DaemonThreads.factory("schema"));
         try {
             List<Future<?>> futures = new ArrayList<>();
             for (Shard shard : shards) {

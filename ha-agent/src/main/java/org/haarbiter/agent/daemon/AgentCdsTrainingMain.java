@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 import java.util.jar.JarFile;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
 
 /**
  * Starts an agent without a server or a master and exits, so that {@code archive-classes.sh} can record the loaded
@@ -49,9 +50,7 @@ final class AgentCdsTrainingMain {
                 """.formatted(freePort(), agentPort, agentPort, metricsPort));
         loadClassesFromJarOf(AgentCdsTrainingMain.class);
         loadClassesFromJarOf(HostPort.class);
-        Thread exitThread = new Thread(() -> exitWhenReady(metricsPort), "cds-training-exit");
-        exitThread.setDaemon(true);
-        exitThread.start();
+        DaemonThreads.create("cds-training-exit", () -> exitWhenReady(metricsPort)).start();
         AgentMain.main(new String[] {"--config", file.toString()});
     }
 

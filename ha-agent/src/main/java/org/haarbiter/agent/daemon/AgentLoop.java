@@ -16,7 +16,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
@@ -40,6 +39,7 @@ import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -175,10 +175,10 @@ public final class AgentLoop implements AutoCloseable {
         this.reportEnricher = reportEnricher;
         this.eventLoop = eventLoop;
         this.watchdog = watchdog;
-        this.probeExecutor = Executors.newSingleThreadExecutor(threadFactory("probe"));
-        this.commandExecutor = Executors.newSingleThreadExecutor(threadFactory("command"));
-        this.fenceExecutor = Executors.newSingleThreadExecutor(threadFactory("fence"));
-        this.rebuildExecutor = Executors.newSingleThreadExecutor(threadFactory("rebuild"));
+        this.probeExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-probe"));
+        this.commandExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-command"));
+        this.fenceExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-fence"));
+        this.rebuildExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-rebuild"));
         this.exportDirectory = exportDirectory;
         this.nextHeartbeatNanos = ticker.nanos();
         engine.onExit((instance, evidence) -> {
@@ -186,14 +186,6 @@ public final class AgentLoop implements AutoCloseable {
             LOG.warn("server process exited: {} ({})", evidence, instance);
         });
         post(() -> {});
-    }
-
-    private static ThreadFactory threadFactory(String name) {
-        return task -> {
-            Thread thread = new Thread(task, "agent-" + name);
-            thread.setDaemon(true);
-            return thread;
-        };
     }
 
     /** Processes a leader's response. Call on the loop thread. */

@@ -28,6 +28,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
@@ -74,7 +75,7 @@ public final class AgentNode implements AutoCloseable {
     private final ConnectivityChecker connectivityChecker;
     private final StateDirectoryProbe stateProbe;
     private final AdoptionMarker adoption;
-    private final ExecutorService adoptionWriter = singleThread("agent-adoption");
+    private final ExecutorService adoptionWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-adoption"));
 
     // Confined to the loop thread.
     private final AgentCore core;
@@ -116,7 +117,7 @@ public final class AgentNode implements AutoCloseable {
         this.completenessFile = new CompletenessFile(stateDirectory);
         long handedOverNanos = leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
         long now = Ticker.SYSTEM.nanos();
-        this.epochWriter = singleThread("agent-epoch");
+        this.epochWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-epoch"));
         this.adoption = new AdoptionMarker(
                 identity.group(), identity.member(), engine::dataDirectory, adoptionWriter, Ticker.SYSTEM);
         this.core = new AgentCore(
@@ -200,14 +201,6 @@ public final class AgentNode implements AutoCloseable {
         masters.forEach(LinkClient::start);
         connectivityChecker.start();
         stateProbe.start();
-    }
-
-    private static ExecutorService singleThread(String name) {
-        return Executors.newSingleThreadExecutor(task -> {
-            Thread thread = new Thread(task, name);
-            thread.setDaemon(true);
-            return thread;
-        });
     }
 
     /** See {@link AgentCore#setLastRenewalBound}; the time is from {@link Ticker#SYSTEM}. Thread-safe. */

@@ -5,6 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -82,16 +83,13 @@ final class AgentSupervisor {
     }
 
     private void startThread(String name, Runnable work) {
-        Thread thread = new Thread(
-                () -> {
-                    if (label != null) {
-                        Logging.labelThread(label);
-                    }
-                    work.run();
-                },
-                name);
+        Thread thread = DaemonThreads.create(name, () -> {
+            if (label != null) {
+                Logging.labelThread(label);
+            }
+            work.run();
+        });
         thread.setUncaughtExceptionHandler(AgentMain::fail);
-        thread.setDaemon(true);
         thread.start();
     }
 

@@ -15,6 +15,7 @@ import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -76,11 +77,7 @@ final class ConnectivityChecker implements AutoCloseable {
     ConnectivityChecker(BiFunction<HostPort, Duration, @Nullable ConnectivityFailure> connector, Ticker ticker) {
         this.connector = connector;
         this.ticker = ticker;
-        this.scheduler = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread thread = new Thread(task, "connectivity-checker");
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.scheduler = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("connectivity-checker"));
     }
 
     void start() {

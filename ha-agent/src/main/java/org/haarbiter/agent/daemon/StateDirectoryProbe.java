@@ -8,6 +8,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +32,7 @@ final class StateDirectoryProbe implements AutoCloseable {
     private final ProbeWriter writer;
     private final Duration interval;
     private final Ticker ticker;
-    private final Thread thread = new Thread(this::run, "state-directory-probe");
+    private final Thread thread = DaemonThreads.create("state-directory-probe", this::run);
     private volatile boolean closed;
     private volatile @Nullable Long writingSinceNanos;
     private volatile @Nullable Problem failure;
@@ -42,7 +43,6 @@ final class StateDirectoryProbe implements AutoCloseable {
         this.writer = writer;
         this.interval = interval;
         this.ticker = ticker;
-        thread.setDaemon(true);
     }
 
     /** Creates, syncs, renames and deletes a small file. Overwriting an existing file would succeed on a full disk. */
@@ -94,10 +94,6 @@ final class StateDirectoryProbe implements AutoCloseable {
     public void close() {
         closed = true;
         LockSupport.unpark(thread);
-        try {
-            thread.join(CLOSE_MILLIS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(thread, CLOSE_MILLIS);
     }
 }

@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.jspecify.annotations.Nullable;
 
@@ -55,9 +56,7 @@ final class SystemdUnit {
         SystemdUnit unit = new SystemdUnit(
                 SystemdNotifier.of(environment, pid), environment.getOrDefault(UNIT_VARIABLE, ""), pid, settings);
         if (unit.notifier.isEnabled()) {
-            Thread thread = new Thread(unit::pollHook, "systemd-unit-poller");
-            thread.setDaemon(true);
-            thread.start();
+            DaemonThreads.create("systemd-unit-poller", unit::pollHook).start();
         }
         return unit;
     }

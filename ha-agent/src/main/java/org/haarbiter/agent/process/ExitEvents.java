@@ -5,6 +5,7 @@ import com.sun.jna.Memory;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.TimeUnit;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,9 +84,7 @@ final class ExitEvents implements AutoCloseable {
             LibC.bind(fd, address, 12);
         }
         sendControl(PROC_CN_MCAST_LISTEN);
-        Thread testThread = new Thread(() -> {}, "exit-events-self-test");
-        testThread.setDaemon(true);
-        testThread.start();
+        DaemonThreads.create("exit-events-self-test", () -> {}).start();
         long deadline = System.nanoTime() + SELF_TEST_TIMEOUT_NANOS;
         while (System.nanoTime() - deadline < 0) {
             if (!awaitReadable(10)) {

@@ -5,6 +5,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,9 +40,8 @@ public final class ExitHandler implements AutoCloseable {
     public ExitHandler(HostPort address, int processPollIntervalMillis, ConnectionReset connectionReset) {
         this.address = address;
         this.connectionReset = connectionReset;
-        this.resetThread = new Thread(this::runResetLoop, "connection-reset");
+        this.resetThread = DaemonThreads.create("connection-reset", this::runResetLoop);
         this.processWatch = new ProcessWatch(processPollIntervalMillis, this::handleExit);
-        resetThread.setDaemon(true);
         resetThread.start();
     }
 
@@ -130,10 +130,6 @@ public final class ExitHandler implements AutoCloseable {
         closed = true;
         processWatch.close();
         LockSupport.unpark(resetThread);
-        try {
-            resetThread.join(JOIN_TIMEOUT_MILLIS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(resetThread, JOIN_TIMEOUT_MILLIS);
     }
 }

@@ -3,6 +3,7 @@ package org.haarbiter.agent.process;
 import com.sun.jna.LastErrorException;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,8 +57,7 @@ public final class ProcessWatch implements AutoCloseable {
         }
         this.processPollIntervalMillis = processPollIntervalMillis;
         this.listener = listener;
-        this.thread = new Thread(this::run, "process-watch");
-        thread.setDaemon(true);
+        this.thread = DaemonThreads.create("process-watch", this::run);
         thread.start();
     }
 

@@ -5,6 +5,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.logging.Handler;
 import java.util.logging.Level;
 import java.util.logging.LogRecord;
+import org.haarbiter.common.os.DaemonThreads;
 
 /**
  * Passes log records to another handler on a thread of its own, so that a slow or blocked output never delays the caller. Records that
@@ -27,9 +28,7 @@ final class AsyncHandler extends Handler {
     /** Starts the daemon thread, which runs until the process exits. */
     AsyncHandler(Handler target) {
         this.target = target;
-        Thread writer = new Thread(this::run, "log-writer");
-        writer.setDaemon(true);
-        writer.start();
+        DaemonThreads.create("log-writer", this::run).start();
     }
 
     @Override

@@ -1,4 +1,4 @@
-/** Facts about the running process: its build version and the scheduling priority of its threads. */
+/** The running process: its command line, its build version and its threads. */
 @NullMarked
 package org.haarbiter.common.os;
 

@@ -17,6 +17,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
@@ -60,8 +61,7 @@ public final class AuditFile implements AutoCloseable {
         Path rotated = file.resolveSibling(file.getFileName() + ".1");
         this.lastIndex = last == 0 && Files.exists(rotated) ? lastIndexIn(rotated, codec) : last;
         Stream.of(file, rotated).filter(Files::exists).forEach(OwnerOnlyFile::removeWorldAccess);
-        this.thread = new Thread(this::run, "audit-file");
-        thread.setDaemon(true);
+        this.thread = DaemonThreads.create("audit-file", this::run);
         thread.start();
     }
 
@@ -182,10 +182,6 @@ public final class AuditFile implements AutoCloseable {
             closed = true;
             lock.notifyAll();
         }
-        try {
-            thread.join(RETRY_MILLIS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(thread, RETRY_MILLIS);
     }
 }

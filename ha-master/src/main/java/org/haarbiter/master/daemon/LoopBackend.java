@@ -36,6 +36,7 @@ import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
@@ -84,11 +85,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private final ConcurrentHashMap<String, FleetStatusCache<SiteView>> siteCaches = new ConcurrentHashMap<>();
 
     /** Runs the parts of fleet-wide views that do not need the arbiter. */
-    private final ScheduledExecutorService viewExecutor = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread thread = new Thread(task, "status-builder");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ScheduledExecutorService viewExecutor = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("status-builder"));
 
     /** The latest update of {@code lastSwitches}. Confined to {@code viewExecutor}. */
     private CompletableFuture<?> indexUpdate = CompletableFuture.completedFuture(null);
@@ -98,11 +95,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     /** Reads the audit log files, one query at a time to bound memory use. */
     private final ThreadPoolExecutor auditReader =
-            new ThreadPoolExecutor(1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), task -> {
-                Thread thread = new Thread(task, "audit-log-reader");
-                thread.setDaemon(true);
-                return thread;
-            });
+            new ThreadPoolExecutor(1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), DaemonThreads.factory("audit-log-reader"));
 
     LoopBackend(MasterNode node, MasterSettings settings, RaftMembershipService membership) {
         this.node = node;

@@ -27,6 +27,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.protocol.LivenessRequest;
 import org.haarbiter.common.protocol.LivenessResponse;
@@ -376,15 +377,11 @@ public final class MasterNode implements AutoCloseable {
 
     /** Runs the warm-up in the background during startup, so that it does not delay the first leader. */
     private void startWarmup() {
-        Thread thread = new Thread(
-                () -> {
-                    int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
-                    LOG.info("warm-up ran {} switches, {} completed", WARMUP_SWITCHES, completed);
-                    Niceness.deprioritizeCompilerThreads();
-                },
-                "warmup");
-        thread.setDaemon(true);
-        thread.start();
+        DaemonThreads.create("warmup", () -> {
+            int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
+            LOG.info("warm-up ran {} switches, {} completed", WARMUP_SWITCHES, completed);
+            Niceness.deprioritizeCompilerThreads();
+        }).start();
     }
 
     /** The audit history in this master's files. */

@@ -18,6 +18,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntToLongFunction;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
@@ -184,21 +185,15 @@ public final class DnsPublisher implements AutoCloseable {
         this.provider = provider;
         this.timeout = timeout;
         this.listener = listener;
-        this.workers = Executors.newFixedThreadPool(THREADS, task -> daemon(task, "dns-publisher"));
-        this.timer = Executors.newSingleThreadScheduledExecutor(task -> daemon(task, "dns-timer"));
-        this.checker = Executors.newSingleThreadExecutor(task -> daemon(task, "dns-checker"));
+        this.workers = Executors.newFixedThreadPool(THREADS, DaemonThreads.factory("dns-publisher"));
+        this.timer = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("dns-timer"));
+        this.checker = Executors.newSingleThreadExecutor(DaemonThreads.factory("dns-checker"));
         timer.scheduleWithFixedDelay(
                 this::verifyAll, verifyIntervalMillis, verifyIntervalMillis, TimeUnit.MILLISECONDS);
     }
 
     private static long backoffMillis(int failures) {
         return Math.min(MAX_RETRY_MILLIS, MIN_RETRY_MILLIS << Math.min(10, failures - 1));
-    }
-
-    private static Thread daemon(Runnable runnable, String name) {
-        Thread thread = new Thread(runnable, name);
-        thread.setDaemon(true);
-        return thread;
     }
 
     /** Sets a group's desired records. Does not block; a no-op if they are unchanged. */

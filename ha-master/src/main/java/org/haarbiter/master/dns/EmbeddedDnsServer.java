@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.dns.server.AuthoritativeServer;
 import org.haarbiter.dns.server.ServeOutcome;
@@ -32,11 +33,7 @@ public final class EmbeddedDnsServer implements AutoCloseable {
     private final ZoneBuilder zoneBuilder;
     private final Supplier<CompletableFuture<Void>> catchUp;
     private final LongFunction<CompletableFuture<Boolean>> awaitsAgents;
-    private final ScheduledExecutorService retryExecutor = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread thread = new Thread(task, "dns-catch-up");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ScheduledExecutorService retryExecutor = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("dns-catch-up"));
     private volatile SortedMap<String, Problem> problems;
     private long servedIndex = -1;
 

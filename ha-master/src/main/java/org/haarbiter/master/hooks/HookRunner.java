@@ -9,6 +9,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.LongFunction;
 import java.util.stream.Collectors;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
@@ -42,11 +43,7 @@ public final class HookRunner implements AutoCloseable {
 
     private final HookSettings settings;
     private final Listener listener;
-    private final ExecutorService executor = Executors.newFixedThreadPool(MAX_CONCURRENT, task -> {
-        Thread thread = new Thread(task, "hook");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ExecutorService executor = Executors.newFixedThreadPool(MAX_CONCURRENT, DaemonThreads.factory("hook"));
     private final TreeSet<String> busyGroups = new TreeSet<>();
 
     /** The hooks that this leader has started, by the index of the entry that made each due. */

@@ -39,6 +39,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.protocol.EndpointsRequest;
 import org.haarbiter.common.protocol.EndpointsResponse;
 import org.haarbiter.common.protocol.GenerationRequest;
@@ -626,14 +627,9 @@ public final class JraftNode implements ReplicatedLog {
         NodeImpl raftNode = node;
         if (raftNode != null) {
             // The library can block forever here, so use a separate thread.
-            Thread stopThread = new Thread(() -> stop(raftNode), "raft-stop");
-            stopThread.setDaemon(true);
+            Thread stopThread = DaemonThreads.create("raft-stop", () -> stop(raftNode));
             stopThread.start();
-            try {
-                stopThread.join(CLOSE_TIMEOUT_MILLIS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
+            DaemonThreads.join(stopThread, CLOSE_TIMEOUT_MILLIS);
             if (stopThread.isAlive()) {
                 LOG.warn("the Raft node did not stop in {} ms; the process must exit", CLOSE_TIMEOUT_MILLIS);
             }

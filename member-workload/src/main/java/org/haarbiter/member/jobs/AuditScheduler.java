@@ -18,7 +18,7 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import javax.sql.DataSource;
-import org.haarbiter.member.concurrent.DaemonThreads;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.jobs.AnomalyReport.Anomaly;

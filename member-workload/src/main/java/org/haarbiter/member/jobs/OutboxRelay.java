@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import org.haarbiter.member.concurrent.DaemonThreads;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
@@ -82,7 +82,7 @@ public final class OutboxRelay implements AutoCloseable {
     private final List<ChangeSink> immediateSinks = new ArrayList<>();
 
     private final ScheduledThreadPoolExecutor sweeper =
-            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("outbox-sweeper", task));
+            new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("outbox-sweeper"));
 
     /** Members that have just changed. On overflow, the sweep finds them in the outbox. */
     private final ArrayBlockingQueue<Long> changedMembers = new ArrayBlockingQueue<>(QUEUE_CAPACITY);

@@ -31,7 +31,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SynchronizedHistogram;
-import org.haarbiter.member.concurrent.DaemonThreads;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -155,10 +155,10 @@ public final class LoadGenerator {
             .connectTimeout(Duration.ofSeconds(2))
             .version(HttpClient.Version.HTTP_1_1)
             // The default executor would create a thread per request in flight, and no task here blocks.
-            .executor(Executors.newFixedThreadPool(2, task -> DaemonThreads.create("client", task)))
+            .executor(Executors.newFixedThreadPool(2, DaemonThreads.factory("client")))
             .build();
     private final ScheduledThreadPoolExecutor retryScheduler =
-            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("retry", task));
+            new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("retry"));
     private final Semaphore inFlight = new Semaphore(MAX_IN_FLIGHT);
     private final Queue<LedgerEntry> entries = new ConcurrentLinkedQueue<>();
     private final Queue<Call> bound = new ConcurrentLinkedQueue<>();

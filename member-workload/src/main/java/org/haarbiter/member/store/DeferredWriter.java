@@ -10,7 +10,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
-import org.haarbiter.member.concurrent.DaemonThreads;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.store.GroupPool.Step;
@@ -88,10 +88,6 @@ final class DeferredWriter implements AutoCloseable {
     public void close() {
         closing = true;
         LockSupport.unpark(writer);
-        try {
-            writer.join(TimeUnit.SECONDS.toMillis(2));
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(writer, TimeUnit.SECONDS.toMillis(2));
     }
 }

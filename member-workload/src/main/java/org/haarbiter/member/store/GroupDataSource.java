@@ -15,8 +15,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Logger;
 import javax.sql.DataSource;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.Credentials;
-import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.dns.DnsResolver;
 import org.jspecify.annotations.Nullable;
 

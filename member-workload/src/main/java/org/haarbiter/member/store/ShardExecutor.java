@@ -17,8 +17,8 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
-import org.haarbiter.member.concurrent.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.dns.DnsResolver;
@@ -76,12 +76,12 @@ final class ShardExecutor implements AutoCloseable {
     private final Set<Shard> verifiedShards = ConcurrentHashMap.newKeySet();
 
     private final ScheduledThreadPoolExecutor housekeeper =
-            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("pool-housekeeper", task));
+            new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("pool-housekeeper"));
     private final Semaphore outageWaiters = new Semaphore(MAX_OUTAGE_WAITERS);
     private final Semaphore probeSlots = new Semaphore(MAX_PROBED_GROUPS);
     private final Semaphore replicaReads = new Semaphore(MAX_REPLICA_READS);
     private final ScheduledThreadPoolExecutor evictor =
-            new ScheduledThreadPoolExecutor(1, task -> DaemonThreads.create("connection-evictor", task));
+            new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("connection-evictor"));
     private volatile boolean closing;
 
     ShardExecutor(MemberSettings settings, int graceMillis) throws IOException {

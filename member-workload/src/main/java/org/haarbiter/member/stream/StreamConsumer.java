@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
-import org.haarbiter.member.concurrent.DaemonThreads;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.DerivedStore.Progress;
 import org.haarbiter.member.derived.DerivedStoreException;
@@ -177,10 +177,6 @@ public final class StreamConsumer implements AutoCloseable {
     public void close() {
         running = false;
         LockSupport.unpark(thread);
-        try {
-            thread.join(JOIN_TIMEOUT_MILLIS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(thread, JOIN_TIMEOUT_MILLIS);
     }
 }

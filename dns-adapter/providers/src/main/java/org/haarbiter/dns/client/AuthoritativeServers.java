@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.dns.client.GroupRecords.PublishedState;
@@ -51,11 +52,7 @@ public final class AuthoritativeServers implements AutoCloseable {
         this.servers = List.copyOf(servers);
         this.epochTtlSeconds = epochTtlSeconds;
         AtomicInteger threadCount = new AtomicInteger();
-        this.readers = Executors.newCachedThreadPool(task -> {
-            Thread thread = new Thread(task, "dns-reader-" + threadCount.incrementAndGet());
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.readers = Executors.newCachedThreadPool(task -> DaemonThreads.create("dns-reader-" + threadCount.incrementAndGet(), task));
     }
 
     /**

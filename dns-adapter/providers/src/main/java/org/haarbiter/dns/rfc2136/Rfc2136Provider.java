@@ -12,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import javax.crypto.spec.SecretKeySpec;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.PublishOutcome;
@@ -86,11 +87,7 @@ public final class Rfc2136Provider implements DnsProvider {
         }
         this.interpreter = new UpdateReplyInterpreter(settings, clock);
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), settings.epochTtlSeconds());
-        this.warmUp = CompletableFuture.runAsync(this::warmUp, task -> {
-            Thread thread = new Thread(task, "dns-warm-up");
-            thread.setDaemon(true);
-            thread.start();
-        });
+        this.warmUp = CompletableFuture.runAsync(this::warmUp, task -> DaemonThreads.create("dns-warm-up", task).start());
     }
 
     @Override

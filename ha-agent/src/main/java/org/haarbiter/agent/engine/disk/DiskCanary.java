@@ -17,6 +17,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,8 +63,7 @@ public final class DiskCanary implements AutoCloseable {
         this.directory = directory;
         this.file = directory.resolve(".ha-arbiter-canary");
         this.diskTimeoutMillis = diskTimeoutMillis;
-        this.thread = new Thread(this::run, "disk-canary");
-        thread.setDaemon(true);
+        this.thread = DaemonThreads.create("disk-canary", this::run);
     }
 
     /** Starts the periodic writes. */
@@ -167,10 +167,6 @@ public final class DiskCanary implements AutoCloseable {
     public void close() {
         closed = true;
         LockSupport.unpark(thread);
-        try {
-            thread.join(CLOSE_TIMEOUT_MILLIS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(thread, CLOSE_TIMEOUT_MILLIS);
     }
 }

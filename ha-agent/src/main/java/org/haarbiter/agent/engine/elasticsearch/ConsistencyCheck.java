@@ -15,6 +15,7 @@ import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -84,8 +85,7 @@ final class ConsistencyCheck {
         this.storedMismatch = storedMismatch;
         this.indexComparison = new IndexComparison(settings, this.client, primary);
         this.progress = unverified("The comparison is starting.", "");
-        this.thread = new Thread(this::run, "consistency-check");
-        thread.setDaemon(true);
+        this.thread = DaemonThreads.create("consistency-check", this::run);
         thread.start();
     }
 

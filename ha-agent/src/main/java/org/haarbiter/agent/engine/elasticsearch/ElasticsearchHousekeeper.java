@@ -21,6 +21,7 @@ import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -68,11 +69,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     ElasticsearchHousekeeper(ElasticsearchSettings settings, JsonHttpClient client) {
         this.settings = settings;
         this.client = client;
-        this.executor = Executors.newSingleThreadExecutor(task -> {
-            Thread thread = new Thread(task, "elasticsearch-housekeeper");
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.executor = Executors.newSingleThreadExecutor(DaemonThreads.factory("elasticsearch-housekeeper"));
     }
 
     /** The request path for the aliases. Uses wildcards, since one missing name would fail the entire request. */

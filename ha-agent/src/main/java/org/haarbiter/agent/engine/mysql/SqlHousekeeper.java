@@ -12,6 +12,7 @@ import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,7 +31,7 @@ final class SqlHousekeeper {
     private final UnmanagedChannels unmanagedChannels;
     private final RebuildCoordinator rebuilds;
     private final ReconnectingMysqlConnection checkConnection;
-    private final Thread thread = new Thread(this::runHousekeeping, "sql-housekeeper");
+    private final Thread thread = DaemonThreads.create("sql-housekeeper", this::runHousekeeping);
     private volatile boolean closed;
     private volatile boolean responsive;
 
@@ -66,7 +67,6 @@ final class SqlHousekeeper {
         this.unmanagedChannels = unmanagedChannels;
         this.rebuilds = rebuilds;
         this.checkConnection = new ReconnectingMysqlConnection(local.settings());
-        thread.setDaemon(true);
     }
 
     void start() {
@@ -101,11 +101,7 @@ final class SqlHousekeeper {
 
     /** Waits up to two seconds for the thread to exit. */
     void awaitStop() {
-        try {
-            thread.join(2_000);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(thread, 2_000);
     }
 
     private void runHousekeeping() {

@@ -16,6 +16,7 @@ import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -104,8 +105,7 @@ final class RedisHousekeeper implements AutoCloseable {
         this.canary = directory == null
                 ? null
                 : new DiskCanary(directory, settings.timeouts().diskTimeoutMillis(), this::isAdopted);
-        this.thread = new Thread(this::run, "redis-housekeeper");
-        thread.setDaemon(true);
+        this.thread = DaemonThreads.create("redis-housekeeper", this::run);
     }
 
     void start() {
@@ -363,10 +363,6 @@ final class RedisHousekeeper implements AutoCloseable {
         if (canary != null) {
             canary.close();
         }
-        try {
-            thread.join(2_000);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        DaemonThreads.join(thread, 2_000);
     }
 }

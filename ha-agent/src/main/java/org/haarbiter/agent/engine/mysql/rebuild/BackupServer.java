@@ -26,6 +26,7 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.tls.TlsContext;
 import org.jspecify.annotations.Nullable;
@@ -54,14 +55,10 @@ public final class BackupServer implements AutoCloseable {
     private final MysqlSettings settings;
     private final @Nullable TlsContext tls;
     private final ConnectionLimits limits = new ConnectionLimits("backup", MAX_CLIENTS, MAX_CLIENTS_PER_ADDRESS);
-    private final ExecutorService executor = Executors.newCachedThreadPool(task -> {
-        Thread thread = new Thread(task, "backup-sender");
-        thread.setDaemon(true);
-        return thread;
-    });
+    private final ExecutorService executor = Executors.newCachedThreadPool(DaemonThreads.factory("backup-sender"));
     private final Semaphore transferSlot = new Semaphore(1);
-    private final Thread acceptThread = new Thread(this::run, "backup-listener");
-    private final Thread watchdogThread = new Thread(this::enforceTimeouts, "backup-watchdog");
+    private final Thread acceptThread = DaemonThreads.create("backup-listener", this::run);
+    private final Thread watchdogThread = DaemonThreads.create("backup-watchdog", this::enforceTimeouts);
     private volatile boolean closed;
     private volatile @Nullable Problem unavailable;
     private volatile @Nullable ServerSocket serverSocket;
@@ -108,8 +105,6 @@ public final class BackupServer implements AutoCloseable {
         this.rebuilds = rebuilds;
         this.settings = settings;
         this.tls = tls;
-        acceptThread.setDaemon(true);
-        watchdogThread.setDaemon(true);
         acceptThread.start();
         watchdogThread.start();
     }

@@ -27,6 +27,7 @@ import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.jspecify.annotations.Nullable;
@@ -288,20 +289,17 @@ public final class MariadbBackupRestore {
         private volatile boolean expired;
 
         DeadlineTimer(long deadline, Process process, BackupConnection connection) {
-            Thread thread = new Thread(
-                    () -> {
-                        try {
-                            if (!cancelled.await(Math.max(0, deadline - System.nanoTime()), TimeUnit.NANOSECONDS)) {
-                                expired = true;
-                                process.destroyForcibly();
-                                connection.close();
-                            }
-                        } catch (InterruptedException | IOException e) {
-                            LOG.warn("cannot abort a backup that timed out", e);
-                        }
-                    },
-                    "restore-timeout");
-            thread.setDaemon(true);
+            Thread thread = DaemonThreads.create("restore-timeout", () -> {
+                try {
+                    if (!cancelled.await(Math.max(0, deadline - System.nanoTime()), TimeUnit.NANOSECONDS)) {
+                        expired = true;
+                        process.destroyForcibly();
+                        connection.close();
+                    }
+                } catch (InterruptedException | IOException e) {
+                    LOG.warn("cannot abort a backup that timed out", e);
+                }
+            });
             thread.start();
         }
 
