@@ -22,12 +22,6 @@ public record VerificationResult(String server, State state, String detail, List
         this(server, state, detail, List.of());
     }
 
-    /** Creates the result for a server that serves the desired records except for these differences. */
-    public static VerificationResult of(String server, List<Difference> differences) {
-        return new VerificationResult(
-                server, differences.isEmpty() ? State.MATCHES : State.DIFFERS, describe(differences), differences);
-    }
-
     /** Joins all differences into one message; empty if there are none. */
     public static String describe(List<Difference> differences) {
         return differences.stream().map(Difference::message).collect(Collectors.joining("; "));

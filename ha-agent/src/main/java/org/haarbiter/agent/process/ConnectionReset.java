@@ -183,17 +183,13 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     /**
-     * Resets all connections to the server's port and address, and closes its listeners, so that new connections are
-     * refused.
+     * Resets all connections to the server's port and address.
      *
+     * @param withListeners whether to close its listeners too, so that new connections are refused
      * @param exiting whether the listeners belong to an exiting server. Evaluated after they are found; otherwise a
      *     restarted server could lose its listener permanently
      * @return the number of sockets destroyed; -1 if they cannot be destroyed
      */
-    public int reset(BooleanSupplier exiting) {
-        return reset(true, exiting);
-    }
-
     synchronized int reset(boolean withListeners, BooleanSupplier exiting) {
         if (unavailable != null || fd < 0) {
             return -1;

@@ -209,7 +209,7 @@ class ServerProcessTest {
             // A new client can connect until the listening sockets are destroyed too.
             try (Socket lateClient = new Socket()) {
                 lateClient.connect(new InetSocketAddress(serverAddress, server.getLocalPort()), 10_000);
-                assertThat(reset.reset(() -> true)).isEqualTo(2);
+                assertThat(reset.reset(true, () -> true)).isEqualTo(2);
             }
             assertThatThrownBy(() -> new Socket(serverAddress, server.getLocalPort()))
                     .isInstanceOf(java.net.ConnectException.class);
@@ -293,7 +293,7 @@ class ServerProcessTest {
                     .returns(ProblemCode.CONNECTION_RESET_UNAVAILABLE, Problem::code)
                     .asString()
                     .contains("no-such-host.invalid");
-            assertThat(reset.reset(() -> true)).isEqualTo(-1);
+            assertThat(reset.reset(true, () -> true)).isEqualTo(-1);
         }
     }
 

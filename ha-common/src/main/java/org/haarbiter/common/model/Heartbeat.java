@@ -11,9 +11,4 @@ package org.haarbiter.common.model;
  * @param report the agent's report on its server
  */
 public record Heartbeat(long session, long sequence, long probedAfterSequence, MemberReport report) {
-
-    /** Creates a heartbeat whose probe is not known to be newer than any response. */
-    public Heartbeat(long session, long sequence, MemberReport report) {
-        this(session, sequence, 0, report);
-    }
 }

@@ -126,21 +126,11 @@ public final class SettingsReader {
             }
             throw exception(e);
         }
-        finish();
-        return settings;
-    }
-
-    /** The root section, for callers that do not use {@link #read}. They must call {@link #finish}. */
-    public SettingsSection root() {
-        return root;
-    }
-
-    /** Throws a {@link SettingsException} with all errors, if there are any. */
-    public void finish() {
         List.copyOf(sections).forEach(SettingsSection::reportUnknownKeys);
         if (!errors.isEmpty()) {
             throw exception(null);
         }
+        return settings;
     }
 
     private SettingsException exception(@Nullable Throwable cause) {

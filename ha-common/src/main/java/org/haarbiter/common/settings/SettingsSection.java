@@ -27,7 +27,7 @@ import org.snakeyaml.engine.v2.nodes.Tag;
 
 /**
  * One mapping of a settings file. Keys that are never read are reported as unknown. An invalid or missing value is
- * recorded as an error and replaced by a legal placeholder; {@link SettingsReader#finish} then throws. A fallback is
+ * recorded as an error and replaced by a legal placeholder; {@link SettingsReader#read} then throws. A fallback is
  * the default for an absent key and is not validated. Not thread-safe.
  */
 public final class SettingsSection {

@@ -38,11 +38,6 @@ public final class AgentConnection {
         this.throttle = throttle;
     }
 
-    /** The connection ID, which is increasing and unique for the lifetime of the server. */
-    public long id() {
-        return id;
-    }
-
     /** The agent's address. */
     public HostPort remote() {
         return remote;
@@ -139,11 +134,6 @@ public final class AgentConnection {
     /** Counts a pending message as processed. Thread-safe. */
     public void onProcessed() {
         throttle.onProcessed();
-    }
-
-    /** Closes the connection; the agent will reconnect. */
-    public void close() {
-        var unused = channel.close();
     }
 
     void flush() {

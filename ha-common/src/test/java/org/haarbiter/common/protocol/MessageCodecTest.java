@@ -83,7 +83,7 @@ class MessageCodecTest {
                 problems,
                 Eligibility.UNKNOWN);
         LinkFrame frame = LinkFrame.parseFrom(
-                MessageEncoder.frame(new Heartbeat(1, 2, report)).toByteArray());
+                MessageEncoder.frame(new Heartbeat(1, 2, 0, report)).toByteArray());
         MemberReport decoded = decoder.heartbeat(frame.getHeartbeat()).report();
         assertThat(decoded.detail()).isEqualTo("x".repeat(WireLimits.MAX_TEXT - 4) + "...");
         String truncated = "x".repeat(WireLimits.MAX_PROBLEM_TEXT - 3) + "...";

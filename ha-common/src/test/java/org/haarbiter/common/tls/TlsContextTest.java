@@ -406,7 +406,7 @@ class TlsContextTest {
                 await("the message is rejected", () -> rateRejections(server) > before);
                 assertThat(master.newestHeartbeat()).isLessThan(Long.MAX_VALUE);
                 AgentConnection newConnection = Objects.requireNonNull(master.agent);
-                assertThat(newConnection.id()).isNotEqualTo(oldConnection.id());
+                assertThat(newConnection).isNotSameAs(oldConnection);
                 assertThat(newConnection.tryAddPending())
                         .as("16 messages of the connection are queued")
                         .isFalse();

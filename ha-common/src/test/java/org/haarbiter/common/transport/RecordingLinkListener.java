@@ -96,6 +96,7 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
         return new Heartbeat(
                 1,
                 sequence,
+                0,
                 new MemberReport(
                         new MemberReport.Identity(
                                 "g", "m", "north", "mysql", PositionKind.MYSQL_GTID, new HostPort("10.0.0.1", 3306)),

@@ -66,7 +66,7 @@ class HeartbeatResponderTest {
                 null,
                 List.of(),
                 Eligibility.UNKNOWN);
-        assertThat(responder.recordHeartbeat(new Heartbeat(session, sequence, report), sequence, member))
+        assertThat(responder.recordHeartbeat(new Heartbeat(session, sequence, 0, report), sequence, member))
                 .isNull();
     }
 

@@ -123,7 +123,10 @@ public final class MemoryDns implements DnsProvider {
         if (behavior == Behavior.UNREACHABLE) {
             return List.of(new VerificationResult(name(), VerificationResult.State.UNREACHABLE, "no response"));
         }
-        return List.of(VerificationResult.of(name(), differences(desired)));
+        List<Difference> differences = differences(desired);
+        VerificationResult.State state =
+                differences.isEmpty() ? VerificationResult.State.MATCHES : VerificationResult.State.DIFFERS;
+        return List.of(new VerificationResult(name(), state, VerificationResult.describe(differences), differences));
     }
 
     @Override

@@ -29,10 +29,6 @@ final class RegionNames {
         return numbers.containsKey(name);
     }
 
-    String name(int number) {
-        return names.get(number);
-    }
-
     /** The number of an existing region. */
     int number(String name) {
         Integer number = numbers.get(name);

@@ -15,12 +15,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class RegionTableTest {
 
-    private static final RegionNames REGIONS = new RegionNames(List.of("north", "south", "overseas"));
+    private static final List<String> NAMES = List.of("north", "south", "overseas");
+    private static final RegionNames REGIONS = new RegionNames(NAMES);
 
     private static String regionOf(RegionTable table, String address) throws UnknownHostException {
         byte[] bytes = InetAddress.getByName(address).getAddress();
         int region = table.regionOf(Cidr.high(bytes), Cidr.low(bytes));
-        return region == RegionNames.NONE ? "none" : REGIONS.name(region);
+        return region == RegionNames.NONE ? "none" : NAMES.get(region);
     }
 
     @Test
