@@ -49,7 +49,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     public Plan plan(Group group) {
         List<DesiredRecords.AddressName> names = new ArrayList<>();
         names.add(addressName(writeNameOf(group.name()), primary(group), group));
-        names.add(addressName(expandReadName(group.name()), readers(group), group));
+        names.add(addressName(readNameOf(group.name()), readers(group), group));
         List<Problem> problems = new ArrayList<>();
         for (String member : group.members().keySet()) {
             if (addressesOf(group, member).isEmpty()) {
@@ -102,7 +102,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     public DesiredRecords planDeletedGroup(String group, GroupTombstone tombstone) {
         List<DesiredRecords.AddressName> names = new ArrayList<>();
         names.add(new DesiredRecords.AddressName(writeNameOf(group), List.of(), ttlSeconds));
-        names.add(new DesiredRecords.AddressName(expandReadName(group), List.of(), ttlSeconds));
+        names.add(new DesiredRecords.AddressName(readNameOf(group), List.of(), ttlSeconds));
         tombstone.classes().forEach(name -> names.add(new DesiredRecords.AddressName(name, List.of(), ttlSeconds)));
         return new DesiredRecords(group, tombstone.epoch(), epochName(group), names);
     }
@@ -111,7 +111,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     public @Nullable String nameConflict(String name, SortedSet<String> groups) {
         for (String group : groups) {
             if (name.equals(writeNameOf(group))
-                    || name.equals(expandReadName(group))
+                    || name.equals(readNameOf(group))
                     || name.equals(epochName(group))) {
                 return "the name '" + name + "' is used by group '" + group + "' (choose another name)";
             }
@@ -207,14 +207,10 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
 
     /** The group's read name. */
     String readNameOf(String group) {
-        return expandReadName(group);
+        return readName.replace(GROUP_PLACEHOLDER, group);
     }
 
     private String writeNameOf(String group) {
         return writeName.replace(GROUP_PLACEHOLDER, group);
-    }
-
-    private String expandReadName(String group) {
-        return readName.replace(GROUP_PLACEHOLDER, group);
     }
 }

@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.mysql;
 
+import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -40,7 +42,6 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
@@ -166,10 +167,6 @@ public final class MariadbEngine extends SqlEngine {
             }
         }
         purged = "";
-    }
-
-    private static MariadbGtidSet parse(String text) {
-        return (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(text);
     }
 
     private static MariadbGtidSet union(Position a, Position b) {

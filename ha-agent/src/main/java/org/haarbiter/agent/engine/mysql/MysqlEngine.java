@@ -37,7 +37,6 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -118,8 +117,8 @@ public final class MysqlEngine extends SqlEngine {
                 rows.text(0, 0),
                 rows.text(0, 1),
                 writable,
-                PositionKind.MYSQL_GTID.parse(rows.text(0, 4)),
-                PositionKind.MYSQL_GTID.parse(rows.text(0, 5)).toString());
+                MysqlGtidSet.parse(rows.text(0, 4)),
+                MysqlGtidSet.parse(rows.text(0, 5)).toString());
     }
 
     @Override
@@ -201,7 +200,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     private static Position union(Position applied, String received) {
-        return ((MysqlGtidSet) applied).union((MysqlGtidSet) PositionKind.MYSQL_GTID.parse(received));
+        return ((MysqlGtidSet) applied).union(MysqlGtidSet.parse(received));
     }
 
     @Override
@@ -636,7 +635,7 @@ public final class MysqlEngine extends SqlEngine {
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadline) throws EngineException {
         String operation = "exporting the errant transactions ";
-        MysqlGtidSet errant = ((MysqlGtidSet) status.received()).minus(PositionKind.MYSQL_GTID.parse(primaryPosition));
+        MysqlGtidSet errant = ((MysqlGtidSet) status.received()).minus(MysqlGtidSet.parse(primaryPosition));
         if (errant.isEmpty()) {
             return null;
         }
@@ -647,7 +646,7 @@ public final class MysqlEngine extends SqlEngine {
         }
         QueryResult purged = commands.run(operation + errant, "SELECT @@global.gtid_purged", deadline)
                 .get(0);
-        MysqlGtidSet retained = errant.minus(PositionKind.MYSQL_GTID.parse(purged.text(0, 0)));
+        MysqlGtidSet retained = errant.minus(MysqlGtidSet.parse(purged.text(0, 0)));
         if (!retained.equals(errant)) {
             throw new EngineException(
                     operation + errant + ": " + errant.minus(retained) + " were purged from the binary logs");

@@ -71,14 +71,10 @@ record LiveSettings(
         Map<String, String> values = new HashMap<>();
         if (response instanceof List<?> pairs) {
             for (int i = 0; i + 1 < pairs.size(); i += 2) {
-                values.put(text(pairs.get(i)), text(pairs.get(i + 1)));
+                values.put(RedisConnection.text(pairs.get(i)), RedisConnection.text(pairs.get(i + 1)));
             }
         }
         return values;
-    }
-
-    private static String text(Object reply) {
-        return RedisConnection.text(reply);
     }
 
     boolean isDrained() {

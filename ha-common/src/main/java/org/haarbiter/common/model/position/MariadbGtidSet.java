@@ -29,7 +29,8 @@ public final class MariadbGtidSet implements Position {
         this.sequences = sequences;
     }
 
-    static MariadbGtidSet parse(String text) {
+    /** Parses the server's notation; throws {@link IllegalArgumentException} if it is invalid. */
+    public static MariadbGtidSet parse(String text) {
         TreeMap<Long, TreeMap<Long, Long>> sequences = new TreeMap<>();
         for (String part : text.split(",", -1)) {
             String gtid = part.strip();

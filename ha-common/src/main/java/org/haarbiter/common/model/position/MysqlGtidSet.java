@@ -51,7 +51,8 @@ public final class MysqlGtidSet implements Position {
         return cached.sources();
     }
 
-    static MysqlGtidSet parse(String text) {
+    /** Parses the server's notation; throws {@link IllegalArgumentException} if it is invalid. */
+    public static MysqlGtidSet parse(String text) {
         // Parse lazily: most heartbeats carry a new position that is replaced before any rule compares it.
         String singleLine = text.replace(",\n", ",");
         return isCanonical(singleLine) ? new MysqlGtidSet(singleLine) : new MysqlGtidSet(sources(text));

@@ -26,7 +26,6 @@ import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MariadbGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
@@ -398,8 +397,8 @@ public final class MariadbBackupRestore {
      * to be missing their transactions. A domain's newest GTID must come last.
      */
     private static String mergeBinlogState(String binlogState, String position) {
-        MariadbGtidSet all = ((MariadbGtidSet) PositionKind.MARIADB_GTID.parse(binlogState))
-                .union((MariadbGtidSet) PositionKind.MARIADB_GTID.parse(position));
+        MariadbGtidSet all = MariadbGtidSet.parse(binlogState)
+                .union(MariadbGtidSet.parse(position));
         return Arrays.stream(all.toString().split(",", -1))
                 .sorted(Comparator.<String>comparingLong(gtid -> gtidField(gtid, 0))
                         .thenComparingLong(gtid -> gtidField(gtid, 2)))

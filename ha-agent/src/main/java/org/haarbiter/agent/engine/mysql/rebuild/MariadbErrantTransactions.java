@@ -11,7 +11,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.common.model.position.MariadbGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -151,7 +150,7 @@ public final class MariadbErrantTransactions implements ErrantTransactionExporte
 
     @Override
     public boolean isDisjointFrom(String previousGtids) {
-        for (Gtid newest : gtids((MariadbGtidSet) PositionKind.MARIADB_GTID.parse(previousGtids))) {
+        for (Gtid newest : gtids(MariadbGtidSet.parse(previousGtids))) {
             Gtid fork = forkPoints.get(newest.domain());
             if (fork != null && hasErrant(newest.domain()) && newest.sequence() > fork.sequence()) {
                 return false;

@@ -16,7 +16,6 @@ import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -324,8 +323,8 @@ public final class MysqlClone {
                 throw new EngineException(
                         operation + ": server_uuid has changed to " + identity.text(0, 0) + " (must be " + uuid + ")");
             }
-            MysqlGtidSet executed = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse(identity.text(0, 1));
-            if (!executed.covers(PositionKind.MYSQL_GTID.parse(status.gtids()))) {
+            MysqlGtidSet executed = MysqlGtidSet.parse(identity.text(0, 1));
+            if (!executed.covers(MysqlGtidSet.parse(status.gtids()))) {
                 throw new EngineException(operation + ": gtid_executed is " + executed
                         + " (must include the cloned GTIDs " + status.gtids() + "): request another rebuild");
             }

@@ -3,7 +3,6 @@ package org.haarbiter.agent.engine.mysql.rebuild;
 import java.util.List;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.common.model.position.MysqlGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /** A set of GTIDs in MySQL's binary logs, as {@code mysqlbinlog} prints them. */
@@ -44,7 +43,7 @@ public record MysqlErrantTransactions(MysqlGtidSet gtids) implements ErrantTrans
 
     @Override
     public boolean isDisjointFrom(String previousGtids) {
-        return gtids.minus(PositionKind.MYSQL_GTID.parse(previousGtids)).equals(gtids);
+        return gtids.minus(MysqlGtidSet.parse(previousGtids)).equals(gtids);
     }
 
     @Override

@@ -23,9 +23,9 @@ record ResetLogTransactions(ErrantTransactionExporter.Selection format, List<Str
         String key = "all from the reset of its binary log until " + lastWrite;
         if (kind == PositionKind.MYSQL_GTID) {
             return new ResetLogTransactions(
-                    new MysqlErrantTransactions((MysqlGtidSet) kind.parse("")), List.of("--no-defaults", "-vv"), key);
+                    new MysqlErrantTransactions(MysqlGtidSet.parse("")), List.of("--no-defaults", "-vv"), key);
         }
-        MariadbGtidSet empty = (MariadbGtidSet) kind.parse("");
+        MariadbGtidSet empty = MariadbGtidSet.parse("");
         return new ResetLogTransactions(
                 new MariadbErrantTransactions(empty, empty, empty),
                 List.of("--no-defaults", "-vv", "--gtid-strict-mode=0"),

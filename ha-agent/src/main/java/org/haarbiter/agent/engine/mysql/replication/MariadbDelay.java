@@ -5,7 +5,6 @@ import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.position.MariadbGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -45,7 +44,7 @@ public final class MariadbDelay {
         if (status.isEmpty() || status.number(0, "SQL_Delay", 0) <= 0) {
             return false;
         }
-        MariadbGtidSet received = (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(status.text(0, "Gtid_IO_Pos"));
+        MariadbGtidSet received = MariadbGtidSet.parse(status.text(0, "Gtid_IO_Pos"));
         if (!applied.union(received).covers(target)) {
             return false;
         }

@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
+import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
+
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -17,7 +19,6 @@ import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
 import org.haarbiter.common.model.position.MariadbGtidSet;
-import org.haarbiter.common.model.position.PositionKind;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -85,10 +86,6 @@ public final class LocalGtidSkipper {
         } finally {
             session.run("SET GLOBAL gtid_strict_mode=1", System.nanoTime() + TIMEOUT_NANOS);
         }
-    }
-
-    private static MariadbGtidSet parse(String text) {
-        return (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(text);
     }
 
     private static boolean isHarmless(

@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
+import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
+
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.EngineException;
@@ -9,7 +11,6 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.haarbiter.common.model.position.Position;
-import org.haarbiter.common.model.position.PositionKind;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -259,9 +260,5 @@ public final class MariadbRelayLogRecovery {
     /** True if the statement ends its transaction. An InnoDB transaction ends with an event of its own. */
     private static boolean endsTransaction(String statement, boolean singleStatement) {
         return singleStatement || statement.endsWith("COMMIT") || statement.endsWith("ROLLBACK");
-    }
-
-    private static MariadbGtidSet parse(String text) {
-        return (MariadbGtidSet) PositionKind.MARIADB_GTID.parse(text);
     }
 }
