@@ -1,7 +1,8 @@
 package org.haarbiter.cli.command;
 
+import static org.haarbiter.common.settings.SettingsSection.kebab;
+
 import java.nio.file.Path;
-import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.common.api.EndpointGroupSpec;
@@ -63,7 +64,7 @@ final class EndpointFile {
                 "must be 1 to " + MAX_ENDPOINTS + " named endpoints, each with an address");
         return new EndpointGroupSpec(
                 root.intAt("ttl-seconds", DEFAULT_TTL_SECONDS, 0, 86_400),
-                lowerCaseName(root.oneOf("mode", Mode.ALL)),
+                kebab(root.oneOf("mode", Mode.ALL)),
                 root.intAt("min-healthy", 1, 0, MAX_ENDPOINTS),
                 check(root.section("check")),
                 loads(root),
@@ -84,7 +85,7 @@ final class EndpointFile {
         boolean isHttp = kind == CheckKind.HTTP || kind == CheckKind.HTTPS;
         int interval = section.intAt("interval-millis", DEFAULT_INTERVAL_MILLIS, 200, MAX_INTERVAL_MILLIS);
         return new EndpointGroupSpec.Check(
-                lowerCaseName(kind),
+                kebab(kind),
                 section.intAt("port", 1, 65_535),
                 isHttp ? section.string("path", "/") : "",
                 kind == CheckKind.TCP ? "" : optional(section, "host"),
@@ -112,9 +113,5 @@ final class EndpointFile {
 
     private static String optional(SettingsSection section, String key) {
         return section.has(key) ? section.string(key) : "";
-    }
-
-    private static String lowerCaseName(Enum<?> constant) {
-        return constant.name().toLowerCase(Locale.ROOT);
     }
 }

@@ -1,10 +1,11 @@
 package org.haarbiter.cli.command;
 
+import static org.haarbiter.common.settings.SettingsSection.kebab;
+
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -148,17 +149,17 @@ final class GroupFile {
     private static PolicyPatch policy(SettingsSection section, PolicyPatch defaults) {
         return new PolicyPatch(
                 section.has("durability")
-                        ? lowerCaseName(section.oneOf("durability", Durability.class))
+                        ? kebab(section.oneOf("durability", Durability.class))
                         : defaults.durability(),
                 number(section, "max-lag-millis", defaults.maxLagMillis()),
                 number(section, "max-lag-transactions", defaults.maxLagTransactions()),
                 section.has("on-no-sync-replica")
-                        ? lowerCaseName(section.oneOf("on-no-sync-replica", OnNoSyncReplica.class))
+                        ? kebab(section.oneOf("on-no-sync-replica", OnNoSyncReplica.class))
                         : defaults.onNoSyncReplica(),
                 section.has("priority")
                         ? Long.valueOf(section.longAt("priority", 1, LOWEST_PRIORITY))
                         : defaults.priority(),
-                section.has("drills") ? lowerCaseName(section.oneOf("drills", Drills.class)) : defaults.drills());
+                section.has("drills") ? kebab(section.oneOf("drills", Drills.class)) : defaults.drills());
     }
 
     private static @Nullable Long number(SettingsSection section, String key, @Nullable Long defaultValue) {
@@ -180,9 +181,9 @@ final class GroupFile {
             section.check(!section.has("fallback"), "fallback", section.string("fallback", ""), "only valid with pin");
             return new TrafficClassSpec(
                     name,
-                    lowerCaseName(section.oneOf("follow", Follow.class)),
+                    kebab(section.oneOf("follow", Follow.class)),
                     List.of(),
-                    lowerCaseName(Fallback.NONE));
+                    kebab(Fallback.NONE));
         }
         section.check(!section.has("follow"), "follow", section.string("follow", ""), "must not be combined with pin");
         return new TrafficClassSpec(
@@ -191,10 +192,6 @@ final class GroupFile {
                 section.strings("pin", 1, 64, NameSyntax.NAME, MEMBER).stream()
                         .sorted()
                         .toList(),
-                lowerCaseName(section.oneOf("fallback", Fallback.NONE)));
-    }
-
-    private static String lowerCaseName(Enum<?> constant) {
-        return constant.name().toLowerCase(Locale.ROOT);
+                kebab(section.oneOf("fallback", Fallback.NONE)));
     }
 }

@@ -406,17 +406,8 @@ public record MasterSettings(
     }
 
     private static @Nullable Credentials sentinelCredentials(SettingsSection root) {
-        if (!root.has("sentinel-credentials-file")) {
-            return null;
-        }
-        Path file = root.path("sentinel-credentials-file");
-        try {
-            return Credentials.read(file);
-        } catch (SettingsException e) {
-            root.check(
-                    false, "sentinel-credentials-file", file, "must contain 'user' and 'password': " + e.getMessage());
-            return null;
-        }
+        String key = "sentinel-credentials-file";
+        return root.has(key) ? Credentials.read(root, key, root.path(key)) : null;
     }
 
     /** The Sentinel listener's settings; null if this master has none. */

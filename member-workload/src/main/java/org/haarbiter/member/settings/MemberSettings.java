@@ -352,12 +352,6 @@ public record MemberSettings(
     }
 
     private static Credentials credentials(SettingsSection section) {
-        Path file = section.path("credentials-file");
-        try {
-            return Credentials.read(file);
-        } catch (SettingsException e) {
-            section.check(false, "credentials-file", file, "must contain 'user' and 'password': " + e.getMessage());
-            return new Credentials("?", "?");
-        }
+        return Credentials.read(section, "credentials-file", section.path("credentials-file"));
     }
 }

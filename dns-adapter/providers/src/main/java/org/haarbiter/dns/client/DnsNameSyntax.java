@@ -67,4 +67,13 @@ public final class DnsNameSyntax {
                 ? List.of("authoritative-servers: empty (must list every server of the zone, as ADDRESS:PORT)")
                 : List.of();
     }
+
+    /** Parses a name that {@link #validateName} has accepted. */
+    public static Name parse(String name) {
+        try {
+            return Name.fromString(name, Name.root);
+        } catch (TextParseException e) {
+            throw new IllegalArgumentException("invalid name in validated settings: " + e.getMessage(), e);
+        }
+    }
 }

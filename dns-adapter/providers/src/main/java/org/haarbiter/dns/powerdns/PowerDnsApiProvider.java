@@ -23,6 +23,7 @@ import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.dns.client.AuthoritativeServers;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.haarbiter.dns.client.GroupRecords;
 import org.haarbiter.dns.client.GroupRecords.AddressRecords;
 import org.haarbiter.dns.client.GroupRecords.PublishedState;
@@ -68,11 +69,7 @@ public final class PowerDnsApiProvider implements DnsProvider {
      */
     public PowerDnsApiProvider(PowerDnsApiSettings settings) {
         this.settings = settings;
-        try {
-            this.zone = Name.fromString(settings.zone(), Name.root);
-        } catch (TextParseException e) {
-            throw new IllegalArgumentException("invalid zone name in validated settings: " + e.getMessage(), e);
-        }
+        this.zone = DnsNameSyntax.parse(settings.zone());
         this.api = new PowerDnsApi(settings);
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), EPOCH_TTL_SECONDS);
     }

@@ -20,6 +20,7 @@ import org.haarbiter.dns.PublishOutcome.Result;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.dns.client.AuthoritativeServers;
 import org.haarbiter.dns.client.DnsClient;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.haarbiter.dns.client.DnsReply;
 import org.haarbiter.dns.client.GroupRecords;
 import org.haarbiter.dns.client.GroupRecords.PublishedState;
@@ -32,7 +33,6 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.SOARecord;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.TSIG;
-import org.xbill.DNS.TextParseException;
 import org.xbill.DNS.Type;
 import org.xbill.DNS.Update;
 
@@ -74,17 +74,13 @@ public final class Rfc2136Provider implements DnsProvider {
 
     Rfc2136Provider(Rfc2136Settings settings, Clock clock) {
         this.settings = settings;
-        try {
-            this.zone = Name.fromString(settings.zone(), Name.root);
-            this.key = new TSIG(
-                    TSIG.algorithmToName(settings.algorithm()),
-                    Name.fromString(settings.keyName(), Name.root),
-                    new SecretKeySpec(
-                            Base64.getDecoder().decode(settings.secret().strip()), settings.algorithm()),
-                    clock);
-        } catch (TextParseException e) {
-            throw new IllegalArgumentException("invalid name in validated settings: " + e.getMessage(), e);
-        }
+        this.zone = DnsNameSyntax.parse(settings.zone());
+        this.key = new TSIG(
+                TSIG.algorithmToName(settings.algorithm()),
+                DnsNameSyntax.parse(settings.keyName()),
+                new SecretKeySpec(
+                        Base64.getDecoder().decode(settings.secret().strip()), settings.algorithm()),
+                clock);
         this.interpreter = new UpdateReplyInterpreter(settings, clock);
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), settings.epochTtlSeconds());
         this.warmUp = CompletableFuture.runAsync(this::warmUp, task -> DaemonThreads.create("dns-warm-up", task).start());

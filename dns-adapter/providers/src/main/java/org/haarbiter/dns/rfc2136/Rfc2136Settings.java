@@ -35,7 +35,8 @@ public record Rfc2136Settings(
     /** The default TSIG algorithm. */
     public static final String DEFAULT_ALGORITHM = "hmac-sha256";
 
-    private static final List<String> ALGORITHMS =
+    /** The supported TSIG algorithms. */
+    public static final List<String> ALGORITHMS =
             List.of("hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512");
 
     /**
@@ -67,7 +68,8 @@ public record Rfc2136Settings(
         }
     }
 
-    private static boolean isBase64(String secret) {
+    /** True if the text is a non-empty TSIG secret in base64. */
+    public static boolean isBase64(String secret) {
         try {
             return Base64.getDecoder().decode(secret.strip()).length > 0;
         } catch (IllegalArgumentException e) {

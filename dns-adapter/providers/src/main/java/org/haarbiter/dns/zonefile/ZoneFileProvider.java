@@ -15,12 +15,12 @@ import org.haarbiter.dns.PublishOutcome;
 import org.haarbiter.dns.PublishOutcome.Result;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.dns.client.AuthoritativeServers;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.haarbiter.dns.client.GroupRecords;
 import org.haarbiter.dns.client.GroupRecords.PublishedState;
 import org.haarbiter.dns.client.RecordComparison;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Name;
-import org.xbill.DNS.TextParseException;
 
 /**
  * Publishes records to a local file. The file is replaced atomically, so a reader sees either the old or the new
@@ -51,11 +51,7 @@ public final class ZoneFileProvider implements DnsProvider {
 
     ZoneFileProvider(ZoneFileSettings settings, Clock clock) {
         this.settings = settings;
-        try {
-            this.zone = Name.fromString(settings.zone(), Name.root);
-        } catch (TextParseException e) {
-            throw new IllegalArgumentException("invalid zone name in validated settings: " + e.getMessage(), e);
-        }
+        this.zone = DnsNameSyntax.parse(settings.zone());
         this.file = new ManagedFile(settings, zone, clock);
         this.reload = new ReloadCommand(settings.reloadCommand(), Duration.ofMillis(settings.reloadTimeoutMillis()));
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), EPOCH_TTL_SECONDS);

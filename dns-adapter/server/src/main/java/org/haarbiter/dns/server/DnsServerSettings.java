@@ -19,6 +19,7 @@ import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.Address;
 
@@ -71,7 +72,7 @@ public record DnsServerSettings(
     public record Zone(List<String> transferKeys, List<Cidr> transferNetworks, List<Secondary> secondaries) {
         /** Copies the lists. */
         public Zone {
-            transferKeys = transferKeys.stream().map(ZoneContents::origin).toList();
+            transferKeys = transferKeys.stream().map(DnsNameSyntax::absolute).toList();
             transferNetworks = List.copyOf(transferNetworks);
             secondaries = List.copyOf(secondaries);
         }
@@ -91,7 +92,7 @@ public record DnsServerSettings(
     public record Secondary(HostPort address, String key) {
         /** Normalizes the key name. */
         public Secondary {
-            key = key.isEmpty() ? "" : ZoneContents.origin(key);
+            key = key.isEmpty() ? "" : DnsNameSyntax.absolute(key);
         }
     }
 
@@ -187,7 +188,7 @@ public record DnsServerSettings(
 
     private static <V> SortedMap<String, V> normalizeKeys(Map<String, V> map) {
         TreeMap<String, V> copy = new TreeMap<>();
-        map.forEach((name, value) -> copy.put(ZoneContents.origin(name), value));
+        map.forEach((name, value) -> copy.put(DnsNameSyntax.absolute(name), value));
         return Collections.unmodifiableSortedMap(copy);
     }
 
@@ -310,7 +311,7 @@ public record DnsServerSettings(
         SortedMap<String, Zone> zones = new TreeMap<>();
         for (Map.Entry<String, SettingsSection> zone :
                 section.sectionMap("zones").entrySet()) {
-            zones.put(ZoneContents.origin(zone.getKey()), zone(zone.getValue()));
+            zones.put(DnsNameSyntax.absolute(zone.getKey()), zone(zone.getValue()));
         }
         SettingsSection rateSection = section.section("rate-limit");
         List<HostPort> listen = section.hostPorts("listen", 1, 16);

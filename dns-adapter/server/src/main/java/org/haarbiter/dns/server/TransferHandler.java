@@ -16,6 +16,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Message;
@@ -314,7 +315,7 @@ final class TransferHandler implements AutoCloseable {
             Client connection,
             @Nullable Key key,
             @Nullable TSIGRecord signature) {
-        String name = ZoneContents.origin(question.getName().toString());
+        String name = DnsNameSyntax.absolute(question.getName().toString());
         boolean incremental = question.getType() == WireFormat.TYPE_IXFR;
         int rejection = authorizeTransfer(name, client, key, incremental, connection.tcp());
         Catalog.Zone zone = zones.catalog().zone(name);

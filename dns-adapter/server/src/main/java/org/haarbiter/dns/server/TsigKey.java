@@ -1,8 +1,8 @@
 package org.haarbiter.dns.server;
 
-import java.util.Base64;
-import java.util.List;
 import java.util.Locale;
+import org.haarbiter.dns.client.DnsNameSyntax;
+import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,42 +17,31 @@ public record TsigKey(String name, String algorithm, String secret) {
     /** The default TSIG algorithm. */
     public static final String DEFAULT_ALGORITHM = "hmac-sha256";
 
-    static final List<String> ALGORITHMS =
-            List.of("hmac-sha1", "hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512");
-
     /**
      * Validates all components.
      *
      * @throws IllegalArgumentException with one line per error; never includes the secret
      */
     public TsigKey {
-        name = ZoneContents.origin(name);
+        name = DnsNameSyntax.absolute(name);
         algorithm = algorithm.toLowerCase(Locale.ROOT);
         StringBuilder errors = new StringBuilder();
         @Nullable String nameError = name.equals(".") ? "empty (must be a name)" : WireName.validate(name, false);
         if (nameError != null) {
             errors.append("key name: ").append(nameError).append('\n');
         }
-        if (!ALGORITHMS.contains(algorithm)) {
+        if (!Rfc2136Settings.ALGORITHMS.contains(algorithm)) {
             errors.append("algorithm: ")
                     .append(algorithm)
                     .append(" (must be one of ")
-                    .append(String.join(", ", ALGORITHMS))
+                    .append(String.join(", ", Rfc2136Settings.ALGORITHMS))
                     .append(")\n");
         }
-        if (!isBase64(secret)) {
+        if (!Rfc2136Settings.isBase64(secret)) {
             errors.append("secret: (not base64, or empty; must be the text between the quotes in BIND's key block)\n");
         }
         if (errors.length() > 0) {
             throw new IllegalArgumentException(errors.toString().strip());
-        }
-    }
-
-    private static boolean isBase64(String secret) {
-        try {
-            return Base64.getDecoder().decode(secret.strip()).length > 0;
-        } catch (IllegalArgumentException e) {
-            return false; // the caller reports it; the exception may quote the secret
         }
     }
 

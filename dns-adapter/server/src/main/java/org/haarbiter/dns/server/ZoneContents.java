@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import org.haarbiter.dns.client.DnsNameSyntax;
 import org.jspecify.annotations.Nullable;
 import org.pcollections.PMap;
 import org.pcollections.TreePMap;
@@ -69,13 +70,7 @@ public final class ZoneContents {
      * @param nameServers the zone's name servers, one or more; names without a trailing dot are relative to the zone
      */
     public static Builder of(String origin, long serial, StartOfAuthority authority, List<String> nameServers) {
-        return new Builder(origin(origin), serial, authority, List.copyOf(nameServers), TreePMap.empty(), null);
-    }
-
-    /** Normalizes a zone name to lower case with a trailing dot. */
-    static String origin(String name) {
-        String lower = name.toLowerCase(Locale.ROOT);
-        return lower.endsWith(".") ? lower : lower + ".";
+        return new Builder(DnsNameSyntax.absolute(origin), serial, authority, List.copyOf(nameServers), TreePMap.empty(), null);
     }
 
     /** Returns a builder that starts with the same names and a new serial. */
