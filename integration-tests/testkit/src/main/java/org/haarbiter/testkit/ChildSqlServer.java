@@ -27,6 +27,24 @@ abstract class ChildSqlServer extends ChildServer implements SqlServer {
         this.program = program;
     }
 
+    /** The lines that end both engines' configuration: identity, address, files, and the test's own settings. */
+    String commonConfiguration() {
+        StringBuilder text = new StringBuilder();
+        text.append("server_id=").append(serverId()).append('\n');
+        text.append("bind_address=").append(address().host()).append('\n');
+        text.append("port=").append(address().port()).append('\n');
+        text.append("report_host=").append(address().host()).append('\n');
+        text.append("report_port=").append(address().port()).append('\n');
+        text.append("datadir=").append(dataDir()).append('\n');
+        text.append("socket=").append(socket()).append('\n');
+        text.append("pid_file=").append(dataDir().resolveSibling("pid")).append('\n');
+        text.append("log_error=").append(errorLog()).append('\n');
+        for (String line : spec().settings()) {
+            text.append(line).append('\n');
+        }
+        return text.toString();
+    }
+
     @Override
     public String stopCommand() {
         return "kill -TERM $(cat '" + dataDir().resolveSibling("pid") + "')";

@@ -73,23 +73,11 @@ public final class MariadbServer extends ChildSqlServer {
                 innodb_log_file_size=64M
                 performance_schema=OFF
                 """);
-        text.append("server_id=").append(serverId()).append('\n');
-        text.append("bind_address=").append(address().host()).append('\n');
-        text.append("port=").append(address().port()).append('\n');
         text.append("extra_port=").append(adminPort()).append('\n');
-        text.append("report_host=").append(address().host()).append('\n');
-        text.append("report_port=").append(address().port()).append('\n');
-        text.append("datadir=").append(dataDir()).append('\n');
         // Each server needs its own tmpdir: on startup MariaDB deletes all temporary tables there, including those of
         // other servers.
         text.append("tmpdir=").append(dataDir().getParent()).append('\n');
-        text.append("socket=").append(socket()).append('\n');
-        text.append("pid_file=").append(dataDir().resolveSibling("pid")).append('\n');
-        text.append("log_error=").append(errorLog()).append('\n');
-        for (String line : spec().settings()) {
-            text.append(line).append('\n');
-        }
-        return text.toString();
+        return text + commonConfiguration();
     }
 
     @Override

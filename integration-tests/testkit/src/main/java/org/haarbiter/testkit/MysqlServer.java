@@ -132,21 +132,9 @@ public final class MysqlServer extends ChildSqlServer {
         for (String size : ZEROED_SIZES) {
             text.append("performance_schema_").append(size).append("=0\n");
         }
-        text.append("server_id=").append(serverId()).append('\n');
-        text.append("bind_address=").append(address().host()).append('\n');
-        text.append("port=").append(address().port()).append('\n');
         text.append("admin_address=").append(address().host()).append('\n');
         text.append("admin_port=").append(adminPort()).append('\n');
-        text.append("report_host=").append(address().host()).append('\n');
-        text.append("report_port=").append(address().port()).append('\n');
-        text.append("datadir=").append(dataDir()).append('\n');
-        text.append("socket=").append(socket()).append('\n');
-        text.append("pid_file=").append(dataDir().resolveSibling("pid")).append('\n');
-        text.append("log_error=").append(errorLog()).append('\n');
-        for (String line : spec().settings()) {
-            text.append(line).append('\n');
-        }
-        return text.toString();
+        return text + commonConfiguration();
     }
 
     @Override
