@@ -27,8 +27,8 @@ import org.snakeyaml.engine.v2.nodes.Tag;
 
 /**
  * One mapping of a settings file. Keys that are never read are reported as unknown. An invalid or missing value is
- * recorded as an error and replaced by a legal placeholder; {@link SettingsReader#finish} then throws. A default is
- * the default for an absent key and is not validated. Not thread-safe.
+ * recorded as an error and replaced by a legal placeholder; {@link SettingsReader#read} then throws. A default is
+ * used for an absent key and is not validated. Not thread-safe.
  */
 public final class SettingsSection {
     private static final Pattern ANY_TEXT = Pattern.compile("(?s).+");
