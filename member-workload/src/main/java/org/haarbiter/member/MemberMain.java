@@ -214,7 +214,8 @@ public final class MemberMain implements Runnable {
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         MemberSettings settings = settings();
         if (settings.groups().isEmpty()) {
-            throw new SettingsException(config + ": groups: missing (required by every command except 'consume')", null);
+            throw new SettingsException(
+                    config + ": groups: missing (required by every command except 'consume')", null);
         }
         try (ShardStore shards = new ShardStore(
                         settings, Math.max(graceMillis, settings.access().graceMillis()));
@@ -291,7 +292,8 @@ public final class MemberMain implements Runnable {
                             names = "--only",
                             paramLabel = "STORE",
                             split = ",",
-                            description = "The stores to update, such as cache-north or search-south (default: all in the settings).")
+                            description =
+                                    "The stores to update, such as cache-north or search-south (default: all in the settings).")
                     List<String> only,
             @Option(
                             names = "--from-beginning",
@@ -389,8 +391,7 @@ public final class MemberMain implements Runnable {
 
     /** Runs the task for each shard in parallel, because it mostly waits for disks. */
     private static void forEachShard(List<Shard> shards, ShardTask task) throws ShardException, InterruptedException {
-        ExecutorService executor =
-                Executors.newFixedThreadPool(SCHEMA_THREADS, DaemonThreads.factory("schema"));
+        ExecutorService executor = Executors.newFixedThreadPool(SCHEMA_THREADS, DaemonThreads.factory("schema"));
         try {
             List<Future<?>> futures = new ArrayList<>();
             for (Shard shard : shards) {
@@ -592,7 +593,8 @@ public final class MemberMain implements Runnable {
             }
             List<Anomaly> anomalies = new AnomalyReport(settings, shards).find();
             anomalies.forEach(item -> lines.add(item.kind().label() + ": " + item.message()));
-            lines.add(fixed.size() + unresolved.size() + " inconsistent accounts, " + unresolved.size() + " unresolved; "
+            lines.add(fixed.size() + unresolved.size() + " inconsistent accounts, " + unresolved.size()
+                    + " unresolved; "
                     + stale.size() + " stale in derived stores" + (repair && !stale.isEmpty() ? ", repaired" : "")
                     + (Math.max(initiallyStale.size(), findings.size()) < ConsistencyAudit.MAX_FINDINGS
                             ? ""
@@ -626,7 +628,9 @@ public final class MemberMain implements Runnable {
         String problem = Account.validationError(platform, name);
         if (problem != null || keptMember == unbindFrom) {
             throw usageError(
-                    problem == null ? "--keep and --unbind-from " + keptMember + " (must be different members)" : problem);
+                    problem == null
+                            ? "--keep and --unbind-from " + keptMember + " (must be different members)"
+                            : problem);
         }
         Account account = new Account(platform, name);
         return withLongGrace((settings, shards, bindings, stores) -> {

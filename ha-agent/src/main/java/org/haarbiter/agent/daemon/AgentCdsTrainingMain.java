@@ -50,7 +50,8 @@ final class AgentCdsTrainingMain {
                 """.formatted(freePort(), agentPort, agentPort, metricsPort));
         loadClassesFromJarOf(AgentCdsTrainingMain.class);
         loadClassesFromJarOf(HostPort.class);
-        DaemonThreads.create("cds-training-exit", () -> exitWhenReady(metricsPort)).start();
+        DaemonThreads.create("cds-training-exit", () -> exitWhenReady(metricsPort))
+                .start();
         AgentMain.main(new String[] {"--config", file.toString()});
     }
 

@@ -75,7 +75,8 @@ public final class AgentNode implements AutoCloseable {
     private final ConnectivityChecker connectivityChecker;
     private final StateDirectoryProbe stateProbe;
     private final AdoptionMarker adoption;
-    private final ExecutorService adoptionWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-adoption"));
+    private final ExecutorService adoptionWriter =
+            Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-adoption"));
 
     // Confined to the loop thread.
     private final AgentCore core;

@@ -169,9 +169,11 @@ final class GroupCommand extends ParentCommand {
             hactl.problemPrinter().print(view.problems());
             RegistrationView registration = view.registration();
             if (registration != null) {
-                out.println("Registered:      " + registration.engine() + " at " + String.join(", ", registration.members())
-                        + ", durability " + registration.durability() + " (" + registration.actor() + ": " + registration.reason()
-                        + ")");
+                out.println(
+                        "Registered:      " + registration.engine() + " at " + String.join(", ", registration.members())
+                                + ", durability " + registration.durability() + " (" + registration.actor() + ": "
+                                + registration.reason()
+                                + ")");
                 out.println("Missing agents:  "
                         + (registration.pendingMembers().isEmpty()
                                 ? "none"

@@ -51,7 +51,9 @@ final class GroupEditCommand extends GroupFilesCommand {
             throw new CliException(ExitCode.USAGE, "cannot edit the settings: " + e);
         } finally {
             if (keepFile) {
-                hactl().context().err().println("hactl: your edits are saved; to retry, run hactl group apply -f " + file);
+                hactl().context()
+                        .err()
+                        .println("hactl: your edits are saved; to retry, run hactl group apply -f " + file);
             } else if (file != null) {
                 delete(file);
             }

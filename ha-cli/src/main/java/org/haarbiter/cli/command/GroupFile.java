@@ -180,10 +180,7 @@ final class GroupFile {
         if (!pinned) {
             section.check(!section.has("fallback"), "fallback", section.string("fallback", ""), "only valid with pin");
             return new TrafficClassSpec(
-                    name,
-                    kebab(section.oneOf("follow", Follow.class)),
-                    List.of(),
-                    kebab(Fallback.NONE));
+                    name, kebab(section.oneOf("follow", Follow.class)), List.of(), kebab(Fallback.NONE));
         }
         section.check(!section.has("follow"), "follow", section.string("follow", ""), "must not be combined with pin");
         return new TrafficClassSpec(

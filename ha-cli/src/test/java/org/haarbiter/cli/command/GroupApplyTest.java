@@ -221,7 +221,8 @@ class GroupApplyTest {
 
     /** Reads and deletes the draft file that hactl's message names. */
     private static String readSavedDraft(HactlResult result) throws IOException {
-        Matcher file = Pattern.compile("to retry, run hactl group apply -f (\\S+)").matcher(result.err());
+        Matcher file =
+                Pattern.compile("to retry, run hactl group apply -f (\\S+)").matcher(result.err());
         assertThat(file.find()).as(result.err()).isTrue();
         Path path = Path.of(file.group(1));
         String content = Files.readString(path);

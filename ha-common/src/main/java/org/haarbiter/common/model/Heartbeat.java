@@ -10,5 +10,4 @@ package org.haarbiter.common.model;
  *     accepted term count
  * @param report the agent's report on its server
  */
-public record Heartbeat(long session, long sequence, long probedAfterSequence, MemberReport report) {
-}
+public record Heartbeat(long session, long sequence, long probedAfterSequence, MemberReport report) {}

@@ -104,7 +104,9 @@ public final class SettingsKeyScanner {
                         .replace(NameSyntax.NAME_EXPECTED, "a name");
                 specs.put(
                         key,
-                        new KeySpec(abbreviated, defaultValue == null && optional.contains(key) ? "none" : text(defaultValue)));
+                        new KeySpec(
+                                abbreviated,
+                                defaultValue == null && optional.contains(key) ? "none" : text(defaultValue)));
             }
             return choices.get(key);
         }

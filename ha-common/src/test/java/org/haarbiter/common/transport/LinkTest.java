@@ -247,14 +247,23 @@ class LinkTest {
                         .isGreaterThanOrEqualTo(SHORT_TIMEOUTS.readTimeoutMillis() - 2L * SHORT_TIMEOUTS.pingMillis());
                 await("it is reported", () -> agent.events.size() == 2);
                 assertThat(agent.events).containsExactly("connected", "disconnected: nothing received for 300 ms");
-                System.out.println("half-open connection detected after " + detectionMillis + " ms (read timeout 300 ms)");
+                System.out.println(
+                        "half-open connection detected after " + detectionMillis + " ms (read timeout 300 ms)");
             }
         }
     }
 
     @ParameterizedTest
     @ValueSource(
-            strings = {"oversized", "unterminated varint", "http", "not protobuf", "empty", "a response", "bad heartbeat"})
+            strings = {
+                "oversized",
+                "unterminated varint",
+                "http",
+                "not protobuf",
+                "empty",
+                "a response",
+                "bad heartbeat"
+            })
     void invalidFrameClosesOnlyItsConnection(String kind) throws Exception {
         byte[] bytes = switch (kind) {
             case "oversized" -> lengthPrefix(WireLimits.MAX_FRAME_BYTES + 1);
@@ -516,12 +525,8 @@ class LinkTest {
                 .as("a delta without its base message")
                 .isNull();
 
-        List<Heartbeat> heartbeats = List.of(
-                first,
-                second,
-                heartbeat(3, "unhealthy"),
-                heartbeat(4, "unhealthy"),
-                heartbeat(5, "healthy"));
+        List<Heartbeat> heartbeats =
+                List.of(first, second, heartbeat(3, "unhealthy"), heartbeat(4, "unhealthy"), heartbeat(5, "healthy"));
         List<HeartbeatResponse> responses = List.of(
                 response(1, "keep"),
                 response(2, "keep"),

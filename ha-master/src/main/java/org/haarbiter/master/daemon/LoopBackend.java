@@ -85,7 +85,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private final ConcurrentHashMap<String, FleetStatusCache<SiteView>> siteCaches = new ConcurrentHashMap<>();
 
     /** Runs the parts of fleet-wide views that do not need the arbiter. */
-    private final ScheduledExecutorService viewExecutor = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("status-builder"));
+    private final ScheduledExecutorService viewExecutor =
+            Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("status-builder"));
 
     /** The latest update of {@code lastSwitches}. Confined to {@code viewExecutor}. */
     private CompletableFuture<?> indexUpdate = CompletableFuture.completedFuture(null);
@@ -94,8 +95,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     private volatile @Nullable StatusView leaderStatus;
 
     /** Reads the audit log files, one query at a time to bound memory use. */
-    private final ThreadPoolExecutor auditReader =
-            new ThreadPoolExecutor(1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), DaemonThreads.factory("audit-log-reader"));
+    private final ThreadPoolExecutor auditReader = new ThreadPoolExecutor(
+            1, 1, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(64), DaemonThreads.factory("audit-log-reader"));
 
     LoopBackend(MasterNode node, MasterSettings settings, RaftMembershipService membership) {
         this.node = node;

@@ -378,10 +378,11 @@ public final class MasterNode implements AutoCloseable {
     /** Runs the warm-up in the background during startup, so that it does not delay the first leader. */
     private void startWarmup() {
         DaemonThreads.create("warmup", () -> {
-            int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
-            LOG.info("warm-up ran {} switches, {} completed", WARMUP_SWITCHES, completed);
-            Niceness.deprioritizeCompilerThreads();
-        }).start();
+                    int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
+                    LOG.info("warm-up ran {} switches, {} completed", WARMUP_SWITCHES, completed);
+                    Niceness.deprioritizeCompilerThreads();
+                })
+                .start();
     }
 
     /** The audit history in this master's files. */

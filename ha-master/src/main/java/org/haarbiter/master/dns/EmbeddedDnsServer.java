@@ -33,7 +33,8 @@ public final class EmbeddedDnsServer implements AutoCloseable {
     private final ZoneBuilder zoneBuilder;
     private final Supplier<CompletableFuture<Void>> catchUp;
     private final LongFunction<CompletableFuture<Boolean>> awaitsAgents;
-    private final ScheduledExecutorService retryExecutor = Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("dns-catch-up"));
+    private final ScheduledExecutorService retryExecutor =
+            Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("dns-catch-up"));
     private volatile SortedMap<String, Problem> problems;
     private long servedIndex = -1;
 

@@ -110,9 +110,7 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
     /** Returns why a traffic class or endpoint group cannot have this name; null if it can. */
     public @Nullable String nameConflict(String name, SortedSet<String> groups) {
         for (String group : groups) {
-            if (name.equals(writeNameOf(group))
-                    || name.equals(readNameOf(group))
-                    || name.equals(epochName(group))) {
+            if (name.equals(writeNameOf(group)) || name.equals(readNameOf(group)) || name.equals(epochName(group))) {
                 return "the name '" + name + "' is used by group '" + group + "' (choose another name)";
             }
         }

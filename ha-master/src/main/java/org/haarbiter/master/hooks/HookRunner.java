@@ -43,7 +43,8 @@ public final class HookRunner implements AutoCloseable {
 
     private final HookSettings settings;
     private final Listener listener;
-    private final ExecutorService executor = Executors.newFixedThreadPool(MAX_CONCURRENT, DaemonThreads.factory("hook"));
+    private final ExecutorService executor =
+            Executors.newFixedThreadPool(MAX_CONCURRENT, DaemonThreads.factory("hook"));
     private final TreeSet<String> busyGroups = new TreeSet<>();
 
     /** The hooks that this leader has started, by the index of the entry that made each due. */

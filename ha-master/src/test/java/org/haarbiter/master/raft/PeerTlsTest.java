@@ -197,7 +197,7 @@ class PeerTlsTest {
     @Test
     void rejectsPeerWithUntrustedOrMissingKey() throws Exception {
         KeyStore clusterKey = key("ours");
-        KeyStore foreignKey = key("stranger");
+        KeyStore foreignKey = key("untrusted");
         HostPort address = RaftCluster.freeAddress();
         RaftSettings settings = RaftSettings.of("test", address, List.of(), root);
         RaftSettings clientSettings = RaftSettings.of("test", RaftCluster.freeAddress(), List.of(), root);

@@ -28,7 +28,7 @@ class CompromisedAgentTest extends TenGroupFixture {
 
     /** A heartbeat for a previously unknown node, with a long, unique value. */
     private static Heartbeat fakeNodeHeartbeat(int number) {
-        ScenarioAgent node = new ScenarioAgent("search", "thief/n" + number);
+        ScenarioAgent node = new ScenarioAgent("search", "rogue/n" + number);
         node.set(LINE, "engine", "elasticsearch");
         node.set(LINE, "received", number + "x".repeat(5_000) + ":1");
         return node.heartbeat();
@@ -46,11 +46,11 @@ class CompromisedAgentTest extends TenGroupFixture {
     @Test
     void fakeNodesUseBoundedMemory() throws Exception {
         for (int i = 0; i < FLOOD_SIZE; i++) {
-            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "thief");
+            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "rogue");
         }
         MemoryFootprint before = MemoryFootprint.of(responder);
         for (int i = FLOOD_SIZE; i < 2 * FLOOD_SIZE; i++) {
-            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "thief");
+            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "rogue");
         }
         MemoryFootprint after = MemoryFootprint.of(responder);
         assertThat(after.characters()).isLessThan(500_000);
@@ -61,7 +61,7 @@ class CompromisedAgentTest extends TenGroupFixture {
     void repeatedAgentRestartsUseBoundedMemory() throws Exception {
         MemoryFootprint before = MemoryFootprint.of(responder);
         for (int i = 0; i < FLOOD_SIZE; i++) {
-            responder.recordHeartbeat(newAgentHeartbeat(i), nanos(), "thief");
+            responder.recordHeartbeat(newAgentHeartbeat(i), nanos(), "rogue");
         }
         MemoryFootprint after = MemoryFootprint.of(responder);
         assertThat(after.characters()).isLessThan(before.characters() + 10_000);
@@ -76,7 +76,7 @@ class CompromisedAgentTest extends TenGroupFixture {
         other.killServer();
         responder.recordHeartbeat(other.heartbeat(), nanos(), "other");
         for (int i = 0; i < FLOOD_SIZE; i++) {
-            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "thief");
+            responder.recordHeartbeat(fakeNodeHeartbeat(i), nanos(), "rogue");
         }
         responder.recordHeartbeat(delayed, nanos(), "other");
         assertThat(Objects.requireNonNull(arbiter.reportsOf("search").get("other"))

@@ -123,8 +123,8 @@ public final class FaultsBench implements Callable<Integer> {
             int runs = rounds == 0 ? applicable.size() : (rounds + engines.size() - 1 - i) / engines.size();
             runScenarios(targetEngine, drawScenarios(applicable, runs, random), random, runSeed);
         }
-        System.out.println(completed + " runs, " + failed + " failed; reproduce with --seed " + runSeed
-                + " --profile " + profile);
+        System.out.println(
+                completed + " runs, " + failed + " failed; reproduce with --seed " + runSeed + " --profile " + profile);
         return failed == 0 ? 0 : 1;
     }
 

@@ -67,8 +67,8 @@ public final class IdleBench implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, SQLException, InterruptedException {
         if (settleSeconds < 0 || seconds < 1) {
-            throw new IllegalArgumentException(
-                    "--settle " + settleSeconds + " (must be 0 or more), --seconds " + seconds + " (must be 1 or more)");
+            throw new IllegalArgumentException("--settle " + settleSeconds + " (must be 0 or more), --seconds "
+                    + seconds + " (must be 1 or more)");
         }
         if (sharedGroups < 0 || sharedGroups > 20) {
             throw new IllegalArgumentException("--shared " + sharedGroups + " (must be 0 to 20)");

@@ -251,7 +251,8 @@ public final class MassFailureBench implements Callable<Integer> {
                 "a master joins: it votes after %.1f s, and shows all groups after %.1f s%n",
                 secondsToVote,
                 (System.nanoTime() - startNanos) / 1e9);
-        fleet.command(new AdminCommand.RemoveMaster(LargeFleet.raftAddress(number), "bench", "end of the join benchmark"));
+        fleet.command(
+                new AdminCommand.RemoveMaster(LargeFleet.raftAddress(number), "bench", "end of the join benchmark"));
         fleet.stop(number);
         return 0;
     }

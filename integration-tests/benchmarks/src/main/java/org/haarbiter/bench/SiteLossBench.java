@@ -23,7 +23,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "site",
         mixinStandardHelpOptions = true,
-        description = "Measures recovery from the loss of a site with the leader and many primaries (in-memory servers).")
+        description =
+                "Measures recovery from the loss of a site with the leader and many primaries (in-memory servers).")
 public final class SiteLossBench implements Callable<Integer> {
     private static final int MAX_GROUPS = 250;
 

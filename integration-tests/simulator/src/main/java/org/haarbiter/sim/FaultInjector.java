@@ -388,7 +388,8 @@ final class FaultInjector {
 
     /** Lets only one replica receive the latest acknowledged writes, then kills that replica and the primary. */
     private void killOnlyUpToDateReplica(SimGroup group, SimServer primary, SimServer upToDate) {
-        world.eventQueue.log("compound fault: only " + upToDate.name + " keeps up with " + primary.name + ", and both die");
+        world.eventQueue.log(
+                "compound fault: only " + upToDate.name + " keeps up with " + primary.name + ", and both die");
         boolean cut = random.percent(30);
         for (SimServer server : group.servers) {
             if (server != upToDate && server != primary) {
@@ -505,7 +506,8 @@ final class FaultInjector {
 
     /** Partitions the primary during a leader change, while an operator requests a promotion. */
     private void failDuringLeaderTransfer(SimGroup group, SimServer primary, SimMaster leader, SimServer other) {
-        world.eventQueue.log("compound fault: " + primary.name + " is partitioned while " + leader.name + " switches over");
+        world.eventQueue.log(
+                "compound fault: " + primary.name + " is partitioned while " + leader.name + " switches over");
         if (random.percent(50)) {
             isolate(primary.name, random.percent(50));
         } else {
@@ -546,7 +548,8 @@ final class FaultInjector {
      * candidate must not become writable when it catches up.
      */
     private void isolateLaggingCandidate(SimGroup group, SimServer primary) {
-        world.eventQueue.log("compound fault: each replica of " + primary.name + " applies slowly and will be partitioned");
+        world.eventQueue.log(
+                "compound fault: each replica of " + primary.name + " applies slowly and will be partitioned");
         for (SimServer server : group.servers) {
             if (server != primary) {
                 server.applyLagNanos = random.millis(1_500, 1_900);

@@ -43,8 +43,8 @@ class EndpointsTest {
         }
         arbiter = new MemoryArbiter(directory, new Timing(100, 1_500, 3_000, 500, 10, 250, 1_500, 2, 1_000), 3);
         arbiter.startMasters();
-        arbiter.command(new AdminCommand.SetEndpoints(
-                "shop", CommandArguments.toSpec(initialGroup()), "ann", "shop frontend"));
+        arbiter.command(
+                new AdminCommand.SetEndpoints("shop", CommandArguments.toSpec(initialGroup()), "ann", "shop frontend"));
     }
 
     @AfterEach

@@ -316,7 +316,9 @@ public final class TestReport {
         List<Element> tests = children(suite, "testcase");
         if (tests.isEmpty()) {
             // Surefire records a failed assumption in @BeforeAll only as a suite without test cases.
-            addSkip(simpleName(className), "the whole class was skipped without a reason; make assumptions in @BeforeEach");
+            addSkip(
+                    simpleName(className),
+                    "the whole class was skipped without a reason; make assumptions in @BeforeEach");
         }
         for (Element test : tests) {
             String method = test.getAttribute("name");

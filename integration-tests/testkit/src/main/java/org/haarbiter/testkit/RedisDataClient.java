@@ -169,7 +169,9 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
                 throw connectionFailure(e);
             }
             if (acks < replicas) {
-                throw new Failure(Kind.UNKNOWN, "WAIT " + replicas + " " + waitMillis + ": only " + acks + " replicas acknowledged");
+                throw new Failure(
+                        Kind.UNKNOWN,
+                        "WAIT " + replicas + " " + waitMillis + ": only " + acks + " replicas acknowledged");
             }
         }
 

@@ -52,7 +52,8 @@ public final class AuthoritativeServers implements AutoCloseable {
         this.servers = List.copyOf(servers);
         this.epochTtlSeconds = epochTtlSeconds;
         AtomicInteger threadCount = new AtomicInteger();
-        this.readers = Executors.newCachedThreadPool(task -> DaemonThreads.create("dns-reader-" + threadCount.incrementAndGet(), task));
+        this.readers = Executors.newCachedThreadPool(
+                task -> DaemonThreads.create("dns-reader-" + threadCount.incrementAndGet(), task));
     }
 
     /**

@@ -78,12 +78,12 @@ public final class Rfc2136Provider implements DnsProvider {
         this.key = new TSIG(
                 TSIG.algorithmToName(settings.algorithm()),
                 DnsNameSyntax.parse(settings.keyName()),
-                new SecretKeySpec(
-                        Base64.getDecoder().decode(settings.secret().strip()), settings.algorithm()),
+                new SecretKeySpec(Base64.getDecoder().decode(settings.secret().strip()), settings.algorithm()),
                 clock);
         this.interpreter = new UpdateReplyInterpreter(settings, clock);
         this.servers = new AuthoritativeServers(zone, settings.authoritativeServers(), settings.epochTtlSeconds());
-        this.warmUp = CompletableFuture.runAsync(this::warmUp, task -> DaemonThreads.create("dns-warm-up", task).start());
+        this.warmUp = CompletableFuture.runAsync(
+                this::warmUp, task -> DaemonThreads.create("dns-warm-up", task).start());
     }
 
     @Override

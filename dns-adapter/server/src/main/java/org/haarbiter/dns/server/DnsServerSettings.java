@@ -254,7 +254,8 @@ public record DnsServerSettings(
             errors.add(new ValidationError(
                     path,
                     key,
-                    "must be a key in 'keys': " + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet()))));
+                    "must be a key in 'keys': "
+                            + (keys.isEmpty() ? "there are none" : String.join(", ", keys.keySet()))));
         }
     }
 

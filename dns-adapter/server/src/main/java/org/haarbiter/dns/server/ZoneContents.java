@@ -70,7 +70,8 @@ public final class ZoneContents {
      * @param nameServers the zone's name servers, one or more; names without a trailing dot are relative to the zone
      */
     public static Builder of(String origin, long serial, StartOfAuthority authority, List<String> nameServers) {
-        return new Builder(DnsNameSyntax.absolute(origin), serial, authority, List.copyOf(nameServers), TreePMap.empty(), null);
+        return new Builder(
+                DnsNameSyntax.absolute(origin), serial, authority, List.copyOf(nameServers), TreePMap.empty(), null);
     }
 
     /** Returns a builder that starts with the same names and a new serial. */

@@ -500,7 +500,8 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             }
             case REJECTED ->
                 e.hasCode("BUSY")
-                        ? ProbeException.rejected(ServerState.REJECTING, "the server is busy with a script (" + message + ")")
+                        ? ProbeException.rejected(
+                                ServerState.REJECTING, "the server is busy with a script (" + message + ")")
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,
                                 message.contains("ERR syntax error")

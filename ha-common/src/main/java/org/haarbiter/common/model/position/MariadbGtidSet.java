@@ -172,8 +172,7 @@ public final class MariadbGtidSet implements Position {
         if (other instanceof MariadbGtidSet otherSet) {
             return otherSet;
         }
-        throw new IllegalArgumentException(
-                "cannot compare a MariaDB position with '" + other + "'");
+        throw new IllegalArgumentException("cannot compare a MariaDB position with '" + other + "'");
     }
 
     /**

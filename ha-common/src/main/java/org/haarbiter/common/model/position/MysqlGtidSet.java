@@ -214,8 +214,7 @@ public final class MysqlGtidSet implements Position {
     @Override
     public MysqlGtidSet minus(Position other) {
         if (!(other instanceof MysqlGtidSet otherSet)) {
-            throw new IllegalArgumentException(
-                    "cannot compare a MySQL GTID set with '" + other + "'");
+            throw new IllegalArgumentException("cannot compare a MySQL GTID set with '" + other + "'");
         }
         TreeMap<String, List<Range>> difference = new TreeMap<>();
         sources().forEach((source, ranges) -> {

@@ -73,8 +73,7 @@ public final class ReplicationOffset implements Position {
     @Override
     public ReplicationOffset minus(Position other) {
         if (!(other instanceof ReplicationOffset otherOffset)) {
-            throw new IllegalArgumentException(
-                    "cannot compare a Redis replication offset with '" + other + "'");
+            throw new IllegalArgumentException("cannot compare a Redis replication offset with '" + other + "'");
         }
         List<Part> difference = new ArrayList<>();
         // Offsets count from the start of the oldest history. A server that has a newer history up to an offset also

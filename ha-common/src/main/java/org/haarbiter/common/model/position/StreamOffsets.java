@@ -73,8 +73,7 @@ public final class StreamOffsets implements Position {
 
     private static TreeMap<String, Long> offsetsOf(Position other) {
         if (!(other instanceof StreamOffsets stream)) {
-            throw new IllegalArgumentException(
-                    "cannot compare a stream position with '" + other + "'");
+            throw new IllegalArgumentException("cannot compare a stream position with '" + other + "'");
         }
         return stream.offsets;
     }

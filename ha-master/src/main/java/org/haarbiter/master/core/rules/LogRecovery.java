@@ -86,8 +86,8 @@ public final class LogRecovery {
                 .toList();
         Remedy promote = Remedy.manualAdoption(snapshot, "", "If no other member has newer data");
         return new Block(
-                "since this master started, too few agents have reported to rule out an epoch newer than " + group.epoch()
-                        + ", which would be missing from a log restored from a backup",
+                "since this master started, too few agents have reported to rule out an epoch newer than "
+                        + group.epoch() + ", which would be missing from a log restored from a backup",
                 promote.precededBy("Start the agents of " + String.join(", ", missing) + "."));
     }
 

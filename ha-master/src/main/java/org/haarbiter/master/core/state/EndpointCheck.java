@@ -120,7 +120,8 @@ public record EndpointCheck(
         return switch (kind) {
             case TCP -> "TCP port " + port;
             case TLS ->
-                "TLS port " + port + (host.isEmpty() ? "" : ", host " + host) + (verifyCertificate ? ", certificate verified" : "");
+                "TLS port " + port + (host.isEmpty() ? "" : ", host " + host)
+                        + (verifyCertificate ? ", certificate verified" : "");
             case HTTP, HTTPS ->
                 kind + " port " + port + " " + path + (host.isEmpty() ? "" : ", host " + host) + ", status "
                         + (expectedStatus == 0 ? "200 to 399" : Integer.toString(expectedStatus))

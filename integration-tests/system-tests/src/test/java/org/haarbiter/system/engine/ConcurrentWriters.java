@@ -84,7 +84,9 @@ final class ConcurrentWriters<S extends DatabaseServer> implements AutoCloseable
     void awaitStopped() throws InterruptedException {
         for (Thread thread : threads) {
             thread.join(EngineNode.TIMEOUT.toMillis());
-            assertThat(thread.isAlive()).as(thread.getName() + " is still running").isFalse();
+            assertThat(thread.isAlive())
+                    .as(thread.getName() + " is still running")
+                    .isFalse();
         }
     }
 

@@ -669,7 +669,8 @@ abstract class EngineContract<S extends DatabaseServer> {
         String target = drained.received();
         assertThat(target).isEqualTo(first.probe().received());
         second.await(
-                "receipt of all transactions", o -> position(second, o.received()).covers(position(second, target)));
+                "receipt of all transactions",
+                o -> position(second, o.received()).covers(position(second, target)));
         assertThat(second.probe().receiving()).isTrue();
         assertThatThrownBy(() -> second.engine.promote(
                         new PromoteRequest(2, target, requiredAcks()), () -> false, EngineNode.TIMEOUT))

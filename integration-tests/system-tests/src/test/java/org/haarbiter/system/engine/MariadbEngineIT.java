@@ -146,7 +146,8 @@ class MariadbEngineIT extends SqlContract {
             assertThat(activator.children())
                     .as("servers that the agent has started")
                     .isEmpty();
-            // A client starts the server. After a crash, this works only if the agent left the shared TCP listener open.
+            // A client starts the server. After a crash, this works only if the agent left the shared TCP listener
+            // open.
             new Socket(server.address().host(), server.address().port()).close();
             long pid = Long.parseLong(activator.inputReader().readLine());
             ProcessHandle process = ProcessHandle.of(pid).orElseThrow();
@@ -392,7 +393,9 @@ class MariadbEngineIT extends SqlContract {
             nodes.set(1, newAgent);
             newAgent.awaitState(ServerState.RUNNING);
             newAgent.engine.seal(EngineNode.TIMEOUT);
-            newAgent.await("unchanged received position after an agent restart", obs -> obs.received().equals(sourcePosition));
+            newAgent.await(
+                    "unchanged received position after an agent restart",
+                    obs -> obs.received().equals(sourcePosition));
         }
         newAgent.engine.promote(new PromoteRequest(2, sourcePosition, 0), () -> true, EngineNode.TIMEOUT);
         assertThat(rows(newAgent)).containsExactlyInAnyOrder(1L, 2L);

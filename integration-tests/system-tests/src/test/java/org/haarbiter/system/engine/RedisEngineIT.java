@@ -169,7 +169,9 @@ class RedisEngineIT extends RedisContract {
         }
         EngineNode<RedisServer> newAgent = newNode(server, TestAccount.AGENT.password());
         nodes.add(newAgent);
-        assertThat(newAgent.await("promotion blockers", o -> !o.eligibility().blockers().isEmpty())
+        assertThat(newAgent.await(
+                                "promotion blockers",
+                                o -> !o.eligibility().blockers().isEmpty())
                         .eligibility()
                         .blockers())
                 .allMatch(problem -> problem.code() == ProblemCode.MISSING_PRIVILEGES)
@@ -539,7 +541,8 @@ class RedisEngineIT extends RedisContract {
 
         replica.configSet("tls-replication", "yes");
         assertThat(captureHandshake(new ServerSocket(0, 1, loopback), replica)).doesNotContain("AUTH", password);
-        TlsSettings untrustedCert = new TestCa(workDir.resolve("tls"), "untrusted").issue("attacker", "EC", "ip:127.0.0.1");
+        TlsSettings untrustedCert =
+                new TestCa(workDir.resolve("tls"), "untrusted").issue("attacker", "EC", "ip:127.0.0.1");
         assertThat(captureHandshake(listenWithTls(untrustedCert), replica)).isEmpty();
         TlsSettings otherHostCert = ca.issue("other", "EC", "ip:10.9.9.9");
         assertThat(captureHandshake(listenWithTls(otherHostCert), replica))

@@ -539,7 +539,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 // On an overloaded machine, MariaDB 10.11 sometimes recovers its latest row without that transaction's
                 // GTID. The masters then promote the replica, which has both, because this server could not continue as
                 // its source.
-                assertThat(primary.engine).as("only MariaDB can recover a row without its GTID").isInstanceOf(MariadbEngine.class);
+                assertThat(primary.engine)
+                        .as("only MariaDB can recover a row without its GTID")
+                        .isInstanceOf(MariadbEngine.class);
                 return;
             }
             primary.engine.promote(new PromoteRequest(1 + id, "", 0), () -> true, EngineNode.TIMEOUT);

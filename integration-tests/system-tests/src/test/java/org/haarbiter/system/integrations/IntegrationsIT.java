@@ -214,15 +214,7 @@ class IntegrationsIT {
                     """.formatted(
                             port, shopAddress(1), shopAddress(2), shopAddress(3)));
             assertHactlPrints(
-                    cluster,
-                    "set",
-                    "endpoint",
-                    "set",
-                    "shop",
-                    "--file",
-                    file.toString(),
-                    "--reason",
-                    "shop frontend");
+                    cluster, "set", "endpoint", "set", "shop", "--file", file.toString(), "--reason", "shop frontend");
             String name = "shop." + TestCluster.ZONE;
             awaitOnAllServers(cluster, name, "A", shopAddress(1), shopAddress(2), shopAddress(3));
             Objects.requireNonNull(servers.get(shopAddress(2))).stop(0);

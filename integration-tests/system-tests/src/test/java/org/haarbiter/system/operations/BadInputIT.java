@@ -238,7 +238,9 @@ class BadInputIT {
         assertThat(result.exitCode()).isEqualTo(3);
         assertThat(result.combined()).contains("no master can be reached: 127.0.0.1:17303: connection refused");
         cluster.master("m3").start();
-        await("the agent is connected to three masters", () -> fetch(metrics).contains("ha_agent_masters_connected 3.0"));
+        await(
+                "the agent is connected to three masters",
+                () -> fetch(metrics).contains("ha_agent_masters_connected 3.0"));
     }
 
     private static long linesAboutM3(Path file) throws IOException {

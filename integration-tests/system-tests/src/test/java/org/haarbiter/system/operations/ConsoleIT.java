@@ -189,7 +189,9 @@ class ConsoleIT {
             browser.await(".masters .unreachable", server);
             browser.await("h1", " is the leader");
             browser.await(".age", "live");
-            assertThat(browser.run("return window.notReloaded")).as("the page was not reloaded").isEqualTo(true);
+            assertThat(browser.run("return window.notReloaded"))
+                    .as("the page was not reloaded")
+                    .isEqualTo(true);
         }
         WorkDirectories.delete(workDir);
     }

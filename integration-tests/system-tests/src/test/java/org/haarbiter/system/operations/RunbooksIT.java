@@ -259,8 +259,7 @@ class RunbooksIT {
             api.awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
             load.awaitAcknowledged(load.history().ids().size() + RATE, TIMEOUT);
         }
-        System.out.printf(
-                "longest write outage: %.0f ms%n", load.history().maxGapMillis());
+        System.out.printf("longest write outage: %.0f ms%n", load.history().maxGapMillis());
         assertThat(load.history().maxGapMillis()).isLessThan(TestClusterSpec.LONG_LEASE_MILLIS / 2.0);
         assertThat(load.history().acks())
                 .allSatisfy(write -> assertThat(write.server()).isEqualTo(primary.address()));

@@ -83,7 +83,9 @@ class SecurityIT {
             CommandOutput rejected = hactl(operatorArgs("wendy"), "pause", "members", "--reason", "must be denied");
             assertThat(rejected.exitCode()).isEqualTo(7);
             assertThat(rejected.err()).contains("not allowed: wendy is a viewer, and pause needs an operator");
-            assertThat(hactl(List.of(), "status").exitCode()).as("an unauthenticated client").isEqualTo(7);
+            assertThat(hactl(List.of(), "status").exitCode())
+                    .as("an unauthenticated client")
+                    .isEqualTo(7);
 
             // The database can read this key, and so can any account with the FILE privilege.
             makeCerts("server", HOST);

@@ -53,12 +53,14 @@ public record FaultScenario(
 
     /** A copy of this scenario that runs only when it is selected by name. */
     FaultScenario optIn() {
-        return new FaultScenario(name, false, engines, ackingReplicaMayBeLost, seconds, setup, expectation, description);
+        return new FaultScenario(
+                name, false, engines, ackingReplicaMayBeLost, seconds, setup, expectation, description);
     }
 
     /** A copy of this scenario for the given engines only. */
     FaultScenario onlyFor(Set<Engine> supported) {
-        return new FaultScenario(name, runByDefault, supported, ackingReplicaMayBeLost, seconds, setup, expectation, description);
+        return new FaultScenario(
+                name, runByDefault, supported, ackingReplicaMayBeLost, seconds, setup, expectation, description);
     }
 
     /** A copy of this scenario with {@link #ackingReplicaMayBeLost} set. */

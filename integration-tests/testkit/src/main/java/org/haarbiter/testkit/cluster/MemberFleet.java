@@ -200,8 +200,7 @@ public final class MemberFleet implements AutoCloseable {
             secondGroup = cluster.addGroup(SECOND_GROUP, 9, TestClusterSpec.Engine.MYSQL)
                     .servers();
             for (String site : List.of("north", "south")) {
-                caches.put(
-                        site, cluster.addGroup("cache-" + site, caches.size() + 1, TestClusterSpec.Engine.REDIS));
+                caches.put(site, cluster.addGroup("cache-" + site, caches.size() + 1, TestClusterSpec.Engine.REDIS));
             }
             ChildProcess unused = rocketMq.awaitMaster();
             progress.accept("the caches and the brokers are up");
@@ -421,8 +420,7 @@ public final class MemberFleet implements AutoCloseable {
     /** The primary of a data centre's cache group. */
     public DatabaseServer cachePrimary(String site) {
         return primaryOf(
-                "cache-" + site,
-                Objects.requireNonNull(caches.get(site), site).servers());
+                "cache-" + site, Objects.requireNonNull(caches.get(site), site).servers());
     }
 
     /** The primary search cluster, which the service queries. */

@@ -41,6 +41,6 @@ public final class ProcessStats {
                 return Long.parseLong(line.replaceAll("[^0-9]", ""));
             }
         }
-        throw new IOException("/proc/" + pid + "/status has no " + key + " process " + pid + " has exited");
+        throw new IOException("/proc/" + pid + "/status has no " + key + " line, because the process has exited");
     }
 }

@@ -148,8 +148,7 @@ public final class TestServers {
             case MYSQL -> ReplicatedGroup.start(servers, MysqlServer::new);
             case MARIADB -> ReplicatedGroup.start(servers, MariadbServer::new);
             case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
-            case ELASTICSEARCH ->
-                throw new IllegalArgumentException("An additional group cannot use Elasticsearch.");
+            case ELASTICSEARCH -> throw new IllegalArgumentException("An additional group cannot use Elasticsearch.");
         };
         resources.add(started);
         if (engine == TestClusterSpec.Engine.REDIS) {

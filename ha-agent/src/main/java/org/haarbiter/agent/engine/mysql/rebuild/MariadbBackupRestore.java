@@ -397,8 +397,7 @@ public final class MariadbBackupRestore {
      * to be missing their transactions. A domain's newest GTID must come last.
      */
     private static String mergeBinlogState(String binlogState, String position) {
-        MariadbGtidSet all = MariadbGtidSet.parse(binlogState)
-                .union(MariadbGtidSet.parse(position));
+        MariadbGtidSet all = MariadbGtidSet.parse(binlogState).union(MariadbGtidSet.parse(position));
         return Arrays.stream(all.toString().split(",", -1))
                 .sorted(Comparator.<String>comparingLong(gtid -> gtidField(gtid, 0))
                         .thenComparingLong(gtid -> gtidField(gtid, 2)))

@@ -18,7 +18,6 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.ExternalTools;
 import org.haarbiter.agent.engine.mysql.rebuild.MariadbErrantTransactions;
-import org.haarbiter.common.model.position.MariadbGtidSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -20,7 +20,7 @@ class MariadbDataDirectoryTest {
 
     @Test
     void ownerCannotEscalatePrivilegesThroughRootAgent() throws Exception {
-        assumeTrue("root".equals(System.getProperty("user.name")), "needs root, to have two users");
+        assumeTrue("root".equals(System.getProperty("user.name")), "needs root, to create files of another user");
         Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
         Path secret = Files.writeString(
                 Files.createDirectory(directory.resolve("etc")).resolve("shadow"), "root's own");
