@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.jar.JarFile;
 import org.haarbiter.common.model.HostPort;
@@ -23,8 +24,11 @@ final class AgentCdsTrainingMain {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
     private static final long POLL_NANOS = 20_000_000;
 
-    /** The package of the messages between masters and hactl. */
-    private static final String API_PACKAGE = "org/haarbiter/common/api/";
+    /** Packages that no agent uses, or whose operations take so long that loading classes does not delay them. */
+    private static final List<String> UNARCHIVED_PACKAGES = List.of(
+            "org/haarbiter/common/api/",
+            "org/haarbiter/agent/engine/elasticsearch/",
+            "org/haarbiter/agent/engine/mysql/rebuild/");
 
     private AgentCdsTrainingMain() {}
 
@@ -72,7 +76,9 @@ final class AgentCdsTrainingMain {
                 Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI());
         try (JarFile file = new JarFile(jar.toFile())) {
             for (String entry : file.stream().map(Object::toString).toList()) {
-                if (entry.endsWith(".class") && !entry.endsWith("-info.class") && !entry.startsWith(API_PACKAGE)) {
+                if (entry.endsWith(".class")
+                        && !entry.endsWith("-info.class")
+                        && UNARCHIVED_PACKAGES.stream().noneMatch(entry::startsWith)) {
                     Class.forName(
                             entry.substring(0, entry.length() - ".class".length())
                                     .replace('/', '.'),
