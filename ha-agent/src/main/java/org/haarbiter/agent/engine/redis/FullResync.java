@@ -34,7 +34,7 @@ final class FullResync {
 
     void run(RedisProcess server, HostPort donor, ProgressListener progress, long deadline) throws EngineException {
         String operation = "rebuilding from " + donor;
-        ServerInfo before = readInfo(operation, server);
+        ServerInfo before = readInfo(operation, server, deadline);
         if (before.primary() || !before.readOnly()) {
             throw new EngineException(operation + ": the server is writable or may become writable (must be fenced)");
         }
@@ -125,7 +125,7 @@ final class FullResync {
         boolean started = false;
         while (true) {
             long now = System.nanoTime();
-            ServerInfo info = readInfo(operation, server);
+            ServerInfo info = readInfo(operation, server, deadline);
             if (!donor.equals(info.source())) {
                 throw new EngineException(
                         operation + ": the source was changed to " + info.source() + " outside the arbiter");
@@ -179,7 +179,7 @@ final class FullResync {
         String message = failure.getMessage() + "; the server's data is incomplete: run the rebuild again";
         try {
             execute(operation, server, RedisOperations.STOP_REPLICATION);
-            ServerInfo after = readInfo(operation, server);
+            ServerInfo after = readInfo(operation, server, System.nanoTime() + GRACE_NANOS);
             boolean unchanged = before != null
                     && after.history().id().equals(replicationId)
                     && after.memory().keys() == before.memory().keys();
@@ -201,15 +201,15 @@ final class FullResync {
         }
     }
 
-    /** Retries INFO until the server responds: a server that is loading a large RDB may not respond for a while. */
-    private ServerInfo readInfo(String operation, RedisProcess server) throws EngineException {
+    /** Retries INFO until the deadline: a server that is loading a large RDB may not respond for a while. */
+    private ServerInfo readInfo(String operation, RedisProcess server, long deadline) throws EngineException {
         while (true) {
             try {
                 return ServerInfo.parse(RedisConnection.text(connection
                         .run(server, System.nanoTime() + RESPONSE_TIMEOUT_NANOS, ServerInfo.COMMAND)
                         .get(0)));
             } catch (RedisException e) {
-                if (e.kind() != RedisException.Kind.NO_RESPONSE) {
+                if (e.kind() != RedisException.Kind.NO_RESPONSE || System.nanoTime() - deadline > 0) {
                     throw toEngineException(operation, server, e);
                 }
             }

@@ -13,6 +13,7 @@ import java.net.SocketTimeoutException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -690,5 +691,20 @@ class RedisEngineIT extends RedisContract {
                         .rebuild(nodes.get(1).server.address(), (stage, done, total) -> {}, REBUILD_TIMEOUT))
                 .isInstanceOf(EngineException.class)
                 .hasMessageContaining("must be fenced");
+    }
+
+    @Test
+    void rebuildOfHungServerTimesOut() throws Exception {
+        startNodes(2);
+        EngineNode<RedisServer> node = nodes.get(1);
+        node.server.freeze();
+        try {
+            assertThatThrownBy(() -> node.engine.rebuild(
+                            nodes.get(0).server.address(), (stage, done, total) -> {}, Duration.ofMillis(500)))
+                    .isInstanceOf(EngineException.class)
+                    .hasMessageContaining("rebuilding from");
+        } finally {
+            node.server.thaw();
+        }
     }
 }
