@@ -10,8 +10,8 @@ import org.junit.jupiter.api.Test;
 /** The security documentation lists the role that each command requires. */
 class SecurityPageTest {
     private static final GeneratedPage PAGE = new GeneratedPage("how-to/security.md");
-    private static final String BEGIN = "<!-- from the program: roles of actions -->\n";
-    private static final String END = "<!-- by hand -->\n";
+    private static final String BEGIN = "<!-- generated: roles of commands -->\n";
+    private static final String END = "<!-- end of generated section -->\n";
 
     @Test
     void pageListsRequiredRoleOfEachCommand() throws IOException {

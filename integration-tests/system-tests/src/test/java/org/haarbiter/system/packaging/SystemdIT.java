@@ -129,12 +129,12 @@ class SystemdIT {
 
     /** The time of the first write after the given time that has this outcome. */
     private static long await(Path writes, long millis, boolean acknowledged) throws IOException {
-        Predicate<Write> wanted = write -> write.acknowledged() == acknowledged;
+        Predicate<Write> matches = write -> write.acknowledged() == acknowledged;
         List<Write> found = Polling.await(
                         "a write is " + (acknowledged ? "acknowledged" : "rejected"), Duration.ofNanos(TIMEOUT_NANOS))
                 .pollInterval(Duration.ofMillis(20))
-                .until(() -> writesAfter(writes, millis), all -> all.stream().anyMatch(wanted));
-        return found.stream().filter(wanted).findFirst().orElseThrow().millis();
+                .until(() -> writesAfter(writes, millis), all -> all.stream().anyMatch(matches));
+        return found.stream().filter(matches).findFirst().orElseThrow().millis();
     }
 
     /** A MySQL group with replicas that is not lossless. A fake systemd reports when each step of the watchdog happens. */
