@@ -379,7 +379,7 @@ public final class MasterNode implements AutoCloseable {
     private void startWarmup() {
         DaemonThreads.create("warmup", () -> {
                     int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
-                    LOG.info("warm-up ran {} switches, {} completed", WARMUP_SWITCHES, completed);
+                    LOG.info("warm-up simulated {} switches in memory, {} completed", WARMUP_SWITCHES, completed);
                     Niceness.deprioritizeCompilerThreads();
                 })
                 .start();
