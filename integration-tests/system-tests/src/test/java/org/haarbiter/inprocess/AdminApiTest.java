@@ -112,8 +112,8 @@ class AdminApiTest {
         TestCa ca = new TestCa(directory, "test");
         TlsSettings alice = ca.issue("alice", "EC", "dns:alice");
         Files.copy(alice.ca(), directory.resolve("ca.crt"));
-        Files.copy(alice.certificate(), directory.resolve("alice.crt"));
-        Files.copy(alice.key(), directory.resolve("alice.key"));
+        Files.copy(alice.certificate(), directory.resolve("user-alice.crt"));
+        Files.copy(alice.key(), directory.resolve("user-alice.key"));
         Files.writeString(directory.resolve("ci.token"), OPERATOR);
         Path tokens = Files.writeString(
                 directory.resolve("tokens"),
