@@ -433,14 +433,14 @@ public final class AgentLoop implements AutoCloseable {
             } catch (EngineException e) {
                 problem = e.getMessage();
                 if (Objects.equals(loggedProblem, problem)) {
-                    LOG.debug("step {} failed again: {}", step, problem);
+                    LOG.debug("step failed again: {}: {}", describe(step), problem);
                 } else {
-                    LOG.warn("step {} failed: {}", step, problem);
+                    LOG.warn("step failed: {}: {}", describe(step), problem);
                     lastFailure = new Failure(step, String.valueOf(problem), ticker.nanos());
                 }
             } catch (RuntimeException e) {
-                problem = "internal error in the agent while executing " + step + ": " + e;
-                LOG.error("step {} failed", step, e);
+                problem = "internal error in the agent: " + describe(step) + ": " + e;
+                LOG.error("step failed: {}", describe(step), e);
             }
             long endNanos = ticker.nanos();
             String message = problem;
@@ -470,8 +470,24 @@ public final class AgentLoop implements AutoCloseable {
             }
         });
         if (loggedProblem == null && !routine) {
-            LOG.info("step: {}", step);
+            LOG.info("step: {}", describe(step));
         }
+    }
+
+    private static String describe(Step step) {
+        String action = switch (step.kind()) {
+            case FENCE -> "fence (" + ((Step.Fence) step).reason() + ")";
+            case DRAIN -> "drain writes";
+            case KILL -> "kill the server";
+            case SEAL -> "seal replication";
+            case PROMOTE -> "promote with " + ((Step.Promote) step).request().requiredAcks() + " required acks";
+            case FINISH_PROMOTION -> "finish the promotion";
+            case FOLLOW -> "replicate from " + ((Step.Follow) step).request().source();
+            case DISCONNECT_CLIENTS -> "disconnect clients";
+            case REBUILD -> "rebuild from " + ((Step.Rebuild) step).donor();
+            case SET_REQUIRED_ACKS -> "set the required acks to " + ((Step.SetRequiredAcks) step).requiredAcks();
+        };
+        return action + " at epoch " + step.epoch();
     }
 
     private ExecutorService executorFor(Step step) {

@@ -106,7 +106,7 @@ final class ProcStat {
             return "was killed by a signal";
         }
         if ((pendingSignals & SIGKILL_PENDING) != 0) {
-            return "has a pending SIGKILL";
+            return "received SIGKILL";
         }
         return null;
     }

@@ -310,7 +310,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
             // poll() ignores a negative descriptor.
             pollFds.setInt(8, wakeFd);
             if (LibC.poll(pollFds, 2, timeoutMillis) > 0 && pollFds.getShort(6) != 0) {
-                exitReason = "pid " + pid + " is gone according to its pidfd";
+                exitReason = "pid " + pid + " no longer exists";
                 return exitReason;
             }
         } catch (LastErrorException e) {

@@ -265,7 +265,7 @@ final class LogCommand extends ArbiterCommand {
                                     "GROUP",
                                     "OUTAGE",
                                     "DETECTION",
-                                    "FAILOVER",
+                                    "DURATION",
                                     "EPOCH",
                                     "KIND",
                                     "FROM",

@@ -120,7 +120,7 @@ final class ReportCommand extends ArbiterCommand {
                                 "GROUP",
                                 "OUTAGE",
                                 "DETECTION",
-                                "FAILOVER",
+                                "DURATION",
                                 "EPOCH",
                                 "SITE",
                                 "KIND",

@@ -331,8 +331,8 @@ final class GroupViewBuilder {
             return "the group is not adopted";
         }
         return state == GroupState.OK
-                ? "healthy: " + group.primary() + " is writable at epoch " + group.epoch() + ", and no rule fires"
-                : "no rule fires; the remaining problems need an operator or more time";
+                ? "healthy: " + group.primary() + " is writable at epoch " + group.epoch() + ", and no action is needed"
+                : "no automatic action applies; the remaining problems need an operator or more time";
     }
 
     private String phaseDetail() {
