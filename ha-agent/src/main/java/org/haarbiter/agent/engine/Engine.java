@@ -56,6 +56,17 @@ public interface Engine extends AutoCloseable {
     default void markAdopted() {}
 
     /**
+     * Reverses {@link #markAdopted}: from now on, probes, checks and housekeeping do not modify the server. Thread-safe and idempotent;
+     * does not block.
+     */
+    default void markReleased() {}
+
+    /** Changes and restores the server's settings; null if the engine has none to change. Thread-safe; does not block. */
+    default @Nullable ServerPreparer preparer() {
+        return null;
+    }
+
+    /**
      * Kills the server process to simulate a crash in a drill. The server's supervisor restarts it.
      *
      * @throws EngineException if the process cannot be killed, or if killing it would not stop the member
