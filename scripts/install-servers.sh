@@ -2,16 +2,18 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
-# on PATH, when it is new enough (MySQL 8.4, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
+# on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
 # MySQL, the newest Redis with Valkey, Elasticsearch and RocketMQ go into directories of their own and do not touch the system:
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
 # MariaDB, Redis, BIND, Knot, PowerDNS, HAProxy, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. So are redis-py and PyMySQL;
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
+# mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge into .../mysql-8.0 and .../mysql-8.4. It needs micromamba;
+# without it, the tests of these versions are listed as skipped.
 # Nothing is downloaded twice. To uninstall these servers and ioredis, remove that directory.
 set -euo pipefail
 
@@ -46,7 +48,9 @@ version_of() { "$1" --version 2>/dev/null | sed -nE 's/.*[Vv]er ([0-9]+(\.[0-9]+
 
 is_mariadb() { "$1" --version 2>/dev/null | grep -i mariadb >/dev/null; }
 
-mysql_good() { [ -x "$1" ] && ! is_mariadb "$1" && at_least "$(version_of "$1")" 8.4; }
+mysql_good() { [ -x "$1" ] && ! is_mariadb "$1" && at_least "$(version_of "$1")" 8.0.27; }
+mysql_80_good() { mysql_good "$1" && [[ $(version_of "$1") == 8.0.* ]]; }
+mysql_84_good() { mysql_good "$1" && [[ $(version_of "$1") == 8.4.* ]]; }
 mariadb_good() { [ -x "$1" ] && is_mariadb "$1" && at_least "$(version_of "$1")" 10.11; }
 # Redis prints "Redis server v=7.0.15 sha=...", Valkey "Valkey server v=8.0.1 ...".
 redis_good() {
@@ -90,7 +94,8 @@ present() {
 
 needed() {
   case $1 in
-    MySQL) printf ', MySQL 8.4 or newer' ;;
+    MySQL) printf ', MySQL 8.0.27 or newer' ;;
+    'MySQL 8.'*) printf ' of that series, 8.0.27 or newer' ;;
     MariaDB) printf ', MariaDB 10.11 or newer' ;;
     Redis) printf ', Redis 7.0 or newer, or Valkey' ;;
     'newest Redis') printf ', Redis 8.0 or newer' ;;
@@ -195,7 +200,31 @@ install_mysql() {
   rm -rf "$prefix"
   mv "$building" "$prefix"
   present mysql_good HA_MYSQLD MySQL "$prefix/bin/mysqld" ||
-    fail "$prefix/bin/mysqld does not report that it is MySQL 8.4 or newer. Run it with --version to see why."
+    fail "$prefix/bin/mysqld does not report that it is MySQL 8.0.27 or newer. Run it with --version to see why."
+}
+
+# Debian has neither series.
+install_mysql_8() {
+  local version series variable check prefix
+  for version in 8.0.33 8.4.2; do
+    series=${version%.*}
+    variable=HA_MYSQLD_${series/./} check=mysql_${series/./}_good prefix=$servers_dir/mysql-$series
+    present "$check" "$variable" "MySQL $series" "$prefix/bin/mysqld" && continue
+    if ! command -v micromamba >/dev/null; then
+      say "MySQL $series: not installed, so its tests will be skipped. Install micromamba and run this script again, or set $variable to its mysqld."
+      continue
+    fi
+    say "MySQL $series: installing $version from conda-forge into $prefix"
+    # A conda environment contains its own path, so it cannot be built elsewhere and then moved.
+    rm -rf "$prefix"
+    if ! micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge \
+      "mysql-server=$version" "mysql-client=$version" >/dev/null; then
+      rm -rf "$prefix"
+      fail "micromamba could not install MySQL $version. Check the network, or set $variable to an installed mysqld."
+    fi
+    present "$check" "$variable" "MySQL $series" "$prefix/bin/mysqld" ||
+      fail "$prefix/bin/mysqld does not report that it is MySQL $series. Run it with --version to see why."
+  done
 }
 
 # Distributions ship a redis-server that is years old, so the engine is also tested on the newest Redis and on Valkey.
@@ -412,11 +441,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy prometheus browser systemd clients node
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
-    *) fail "unknown server '$what' (must be mysql, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
+    mysql | mysql-8 | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do

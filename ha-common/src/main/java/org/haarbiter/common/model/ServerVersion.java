@@ -5,12 +5,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A server's major and minor version. Servers of one release series have the same privileges and can clone from each
- * other. An older server cannot replicate from a newer one.
+ * A server's major and minor version. Servers of one release series have the same privileges. Replication from a newer
+ * series to an older one is not supported.
  */
 public record ServerVersion(int major, int minor) implements Comparable<ServerVersion> {
     /** MariaDB prefixes its version with 5.5.5 in the handshake. */
-    private static final Pattern VERSION = Pattern.compile("^(?:5\\.5\\.5-)?(\\d{1,6})(?:\\.(\\d{1,6}))?.*");
+    private static final Pattern VERSION = Pattern.compile("^(?:5\\.5\\.5-)?(\\d{1,6})(?:\\.(\\d{1,6}))?(?:\\.(\\d{1,6}))?.*");
 
     private static final Comparator<ServerVersion> ORDER =
             Comparator.comparingInt(ServerVersion::major).thenComparingInt(ServerVersion::minor);
@@ -23,6 +23,18 @@ public record ServerVersion(int major, int minor) implements Comparable<ServerVe
         }
         String minor = matcher.group(2);
         return new ServerVersion(Integer.parseInt(matcher.group(1)), minor == null ? 0 : Integer.parseInt(minor));
+    }
+
+    /** The third number of a version string; 0 if there is none. */
+    public static int patchOf(String version) {
+        Matcher matcher = VERSION.matcher(version);
+        return matcher.matches() && matcher.group(3) != null ? Integer.parseInt(matcher.group(3)) : 0;
+    }
+
+    /** True if a version string, such as {@code 8.0.33-25}, is the given release or a newer one. */
+    public static boolean isAtLeast(String version, int major, int minor, int patch) {
+        int order = of(version).compareTo(new ServerVersion(major, minor));
+        return order > 0 || (order == 0 && patchOf(version) >= patch);
     }
 
     @Override

@@ -71,6 +71,8 @@ public final class TestReport {
         IPV6("IPv6"),
         PYTHON("python3"),
         SYSTEMD_ANALYZE("systemd-analyze"),
+        /** Installs MySQL 8.0 and 8.4. */
+        MICROMAMBA("micromamba"),
         /** A race inside a server, which a test can provoke but not force. Only the test can tell whether it occurred. */
         SERVER_RACE("a race in the server");
 
@@ -104,7 +106,7 @@ public final class TestReport {
                                     .equals(INITIAL_PID_NAMESPACE);
                 case CPU_0 -> !status("Cpus_allowed_list").startsWith("0");
                 case IPV6 -> !readIfPresent("/proc/net/if_inet6").contains("0".repeat(31) + "1 ");
-                case PYTHON, SYSTEMD_ANALYZE ->
+                case PYTHON, SYSTEMD_ANALYZE, MICROMAMBA ->
                     Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator, -1))
                             .noneMatch(directory -> Files.isExecutable(Path.of(directory, phrase)));
                 case SERVER_RACE -> true;

@@ -16,7 +16,8 @@ abstract class ChildServer implements DatabaseServer {
     private static final int MAX_SOCKET_PATH = 107;
 
     private final ServerSpec spec;
-    private final ChildProcess process;
+    private final int restartCode;
+    private volatile ChildProcess process;
 
     /**
      * Creates a server that isn't started yet.
@@ -26,17 +27,32 @@ abstract class ChildServer implements DatabaseServer {
      */
     ChildServer(ServerSpec spec, List<String> command, int restartCode) {
         this.spec = spec;
-        this.process = new ChildProcess(
-                spec.name(),
-                spec.host(),
-                command,
-                spec.directory().resolve("output.log"),
-                new ChildProcess.Supervision(restartCode, startRequestFile(spec)));
+        this.restartCode = restartCode;
+        this.process = newProcess(command);
         if (socket().toString().length() > MAX_SOCKET_PATH) {
             throw new IllegalArgumentException("work directory of " + spec.name() + ": " + spec.workDir()
                     + " is too long to contain a Unix socket (the socket path must be shorter than " + MAX_SOCKET_PATH
                     + " characters)");
         }
+    }
+
+    private ChildProcess newProcess(List<String> command) {
+        return new ChildProcess(
+                spec.name(),
+                spec.host(),
+                command,
+                spec.directory().resolve("output.log"),
+                new ChildProcess.Supervision(restartCode, startRequestFile(spec)));
+    }
+
+    /** Shuts the server down, writes its configuration file again, and starts another command on the same data. */
+    void restartWith(List<String> command) throws IOException {
+        process.terminate();
+        process.awaitExit(Duration.ofMinutes(2));
+        process.close();
+        Files.writeString(configuration(spec), configuration(), StandardCharsets.UTF_8);
+        process = newProcess(command);
+        process.start();
     }
 
     static Path configuration(ServerSpec spec) {

@@ -6,7 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** A MySQL server (8.4 or newer) with GTIDs and row-based binary logging, configured to start fenced. */
+/** A MySQL server (8.0.27 or newer) with GTIDs and row-based binary logging, configured to start fenced. */
 public final class MysqlServer extends ChildSqlServer {
 
     /**
@@ -68,16 +68,35 @@ public final class MysqlServer extends ChildSqlServer {
             "error_size",
             "session_connect_attrs_size");
 
-    private final ServerBinaries.Program program;
+    private ServerBinaries.Program program;
+    private boolean legacyPlugins;
 
     /** Creates the server without starting it. Throws if MySQL is not installed. */
     public MysqlServer(ServerSpec spec) {
         this(spec, ServerBinaries.mysql());
     }
 
-    private MysqlServer(ServerSpec spec, ServerBinaries.Program program) {
+    /** Creates a server of a specific version, without starting it. */
+    public MysqlServer(ServerSpec spec, ServerBinaries.Program program) {
         super(spec, program.path());
         this.program = program;
+    }
+
+    /** Selects the plugins rpl_semi_sync_master and rpl_semi_sync_slave. Call it before the first start. */
+    public MysqlServer withLegacyPlugins() {
+        legacyPlugins = true;
+        return this;
+    }
+
+    /** Shuts the server down and starts a newer version on its data, with the current plugins. Does not wait for it. */
+    public void upgradeTo(ServerBinaries.Program newer) throws IOException {
+        program = newer;
+        legacyPlugins = false;
+        restartWith(List.of(newer.path().toString(), "--defaults-file=" + configuration(spec())));
+    }
+
+    private String accountsSql() {
+        return program.version().startsWith("8.0.") ? ACCOUNTS.replace("SET_ANY_DEFINER", "SET_USER_ID") : ACCOUNTS;
     }
 
     @Override
@@ -134,18 +153,22 @@ public final class MysqlServer extends ChildSqlServer {
         }
         text.append("admin_address=").append(address().host()).append('\n');
         text.append("admin_port=").append(adminPort()).append('\n');
-        return text + commonConfiguration();
+        String settings = text.toString();
+        if (legacyPlugins) {
+            settings = settings.replace("sync_source", "sync_master").replaceAll("(sync|wait_no|wait_for)_replica", "$1_slave");
+        }
+        return settings + commonConfiguration();
     }
 
     @Override
     void createDataDir() throws IOException {
-        TemplateDirectory.copyTo(dataDir(), "mysql", program.version(), ACCOUNTS, this::initialise);
+        TemplateDirectory.copyTo(dataDir(), "mysql", program.version(), accountsSql(), this::initialise);
     }
 
     private void initialise(Path dataDir) throws IOException {
         Path accounts = dataDir.resolveSibling("accounts.sql");
         Path log = dataDir.resolveSibling("initialise.log");
-        Files.writeString(accounts, ACCOUNTS, StandardCharsets.UTF_8);
+        Files.writeString(accounts, accountsSql(), StandardCharsets.UTF_8);
         try {
             Shell.run(
                     List.of(

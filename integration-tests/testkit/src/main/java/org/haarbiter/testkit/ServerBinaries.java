@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -57,7 +58,7 @@ public final class ServerBinaries {
         return modules;
     }
 
-    /** MySQL 8.4 or newer. */
+    /** MySQL 8.0 or newer. */
     public static Program mysql() {
         return find(
                 "mysql",
@@ -65,9 +66,33 @@ public final class ServerBinaries {
                 "mysqld",
                 "--version",
                 8,
-                4,
+                0,
                 false,
                 directory().resolve("mysql/bin/mysqld"));
+    }
+
+    /** MySQL 8.0, from {@code HA_MYSQLD_80} or the install directory; empty if it is not installed. */
+    public static Optional<Program> mysql80() {
+        return mysqlSeries(0);
+    }
+
+    /** MySQL 8.4, from {@code HA_MYSQLD_84} or the install directory; empty if it is not installed. */
+    public static Optional<Program> mysql84() {
+        return mysqlSeries(4);
+    }
+
+    private static Optional<Program> mysqlSeries(int minor) {
+        String variable = "HA_MYSQLD_8" + minor;
+        Path installed = directory().resolve("mysql-8." + minor + "/bin/mysqld");
+        if (System.getenv().getOrDefault(variable, "").isEmpty() && !Files.exists(installed)) {
+            return Optional.empty();
+        }
+        Program program = find("mysql-8", variable, "mysqld", "--version", 8, minor, false, installed);
+        if (!program.version().startsWith("8." + minor + ".")) {
+            throw new IllegalStateException(
+                    program.path() + " is MySQL " + program.version() + " (must be 8." + minor + "). Check " + variable);
+        }
+        return Optional.of(program);
     }
 
     /** MariaDB 10.11 or newer. */

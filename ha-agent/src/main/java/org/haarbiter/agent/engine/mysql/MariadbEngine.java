@@ -287,7 +287,7 @@ public final class MariadbEngine extends SqlEngine {
                 "privileges for the agent",
                 (session, deadline, found) -> controlsScheduler = MariadbEligibilityChecks.checkPrivileges(
                         session, settings().agent().user(), deadline, found));
-        MysqlEligibilityChecks.checkStartOptions(checks, "slave_skip_errors", "SHOW MASTER STATUS");
+        MysqlEligibilityChecks.checkStartOptions(checks, "slave_skip_errors", SqlDialect.MARIADB);
     }
 
     // Commands.

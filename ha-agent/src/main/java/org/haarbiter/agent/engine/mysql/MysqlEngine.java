@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The engine for MySQL 8.4 and newer, with GTIDs. The server must be configured to start fenced. */
+/** The engine for MySQL 8.0.27 and newer, with GTIDs. The server must be configured to start fenced. */
 public final class MysqlEngine extends SqlEngine {
     private static final Logger LOG = LoggerFactory.getLogger(MysqlEngine.class);
 
@@ -123,7 +123,8 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     public String replicationSql() {
-        return "SELECT c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.COUNT_RECEIVED_HEARTBEATS,"
+        SemiSyncPlugins loaded = plugins;
+        String sql = "SELECT c.HOST, c.PORT, s.SERVICE_STATE AS INPUT, s.COUNT_RECEIVED_HEARTBEATS,"
                 + " s.LAST_HEARTBEAT_TIMESTAMP, s.RECEIVED_TRANSACTION_SET, s.LAST_ERROR_NUMBER, s.LAST_ERROR_MESSAGE,"
                 + " a.SERVICE_STATE AS APPLIER,"
                 + " (SELECT MAX(LAST_ERROR_NUMBER) FROM performance_schema.replication_applier_status_by_worker"
@@ -135,18 +136,19 @@ public final class MysqlEngine extends SqlEngine {
                 + " JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)"
                 + " WHERE c.CHANNEL_NAME='';"
                 + "SELECT @@global.max_connections AS MAX_CONNECTIONS"
-                + (plugins.sourceLoaded()
+                + (loaded.sourceLoaded()
                         ? ", @@global.rpl_semi_sync_source_enabled AS SOURCE_ENABLED,"
                                 + " @@global.rpl_semi_sync_source_wait_for_replica_count AS SOURCE_COUNT,"
                                 + " @@global.rpl_semi_sync_source_timeout AS SOURCE_TIMEOUT,"
                                 + " @@global.rpl_semi_sync_source_wait_no_replica AS SOURCE_WAITS,"
                                 + " @@global.rpl_semi_sync_source_wait_point AS SOURCE_POINT"
                         : "")
-                + (plugins.replicaLoaded() ? ", @@global.rpl_semi_sync_replica_enabled AS REPLICA_ENABLED" : "")
+                + (loaded.replicaLoaded() ? ", @@global.rpl_semi_sync_replica_enabled AS REPLICA_ENABLED" : "")
                 + ";SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_source_status',"
                 + "'Rpl_semi_sync_source_clients','Rpl_semi_sync_source_wait_sessions','Rpl_semi_sync_source_yes_tx',"
                 + "'Rpl_semi_sync_source_no_times',"
                 + "'Threads_connected','Connection_errors_max_connections')";
+        return loaded.translate(sql);
     }
 
     @Override
@@ -171,8 +173,8 @@ public final class MysqlEngine extends SqlEngine {
                 && settings.text(0, "SOURCE_WAITS").equals("1")
                 && settings.text(0, "SOURCE_POINT").equals("AFTER_SYNC")
                 && settings.number(0, "SOURCE_TIMEOUT", 0) >= UNLIMITED_TIMEOUT_MILLIS
-                && counters.variable("Rpl_semi_sync_source_status").equals("ON")
-                && !driftDetector.wasDisabledExternally(counters.number("Rpl_semi_sync_source_no_times", -1));
+                && counters.variable(plugins.translate("Rpl_semi_sync_source_status")).equals("ON")
+                && !driftDetector.wasDisabledExternally(counters.number(plugins.translate("Rpl_semi_sync_source_no_times"), -1));
         return new ReplicaStatus(
                 configured ? new HostPort(channel.text(0, "HOST"), (int) channel.number(0, "PORT", 0)) : null,
                 receiver,
@@ -189,10 +191,10 @@ public final class MysqlEngine extends SqlEngine {
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
                         sourceEnabled,
-                        plugins.sourceLoaded() ? (int) counters.number("Rpl_semi_sync_source_clients", -1) : -1,
+                        plugins.sourceLoaded() ? (int) counters.number(plugins.translate("Rpl_semi_sync_source_clients"), -1) : -1,
                         waitsForAcks ? (int) settings.number(0, "SOURCE_COUNT", 0) : 0,
-                        counters.number("Rpl_semi_sync_source_wait_sessions", 0),
-                        counters.number("Rpl_semi_sync_source_yes_tx", 0)),
+                        counters.number(plugins.translate("Rpl_semi_sync_source_wait_sessions"), 0),
+                        counters.number(plugins.translate("Rpl_semi_sync_source_yes_tx"), 0)),
                 new ReplicaStatus.Connections(
                         counters.number("Threads_connected", 0),
                         settings.number(0, "MAX_CONNECTIONS", Long.MAX_VALUE),
@@ -384,7 +386,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        if (request.requiredAcks() > 0 && !plugins.sourceLoaded()) {
+        if (request.requiredAcks() > 0 && !plugins.sourceLoaded() && !rereadPlugins(deadline).sourceLoaded()) {
             throw pluginMissing("enabling writes with semi-sync");
         }
         ReplicaStatus status = observer.lastReplication();
@@ -399,7 +401,7 @@ public final class MysqlEngine extends SqlEngine {
         if (request.requiredAcks() == 0
                 && plugins.sourceLoaded()
                 && (status == null || status.semiSync().sourceEnabled())) {
-            commands.runExpectingStall("disabling semi-sync", DISABLE_SEMI_SYNC, deadline);
+            commands.runExpectingStall("disabling semi-sync", plugins.translate(DISABLE_SEMI_SYNC), deadline);
         }
         fences.requireLease(request, leaseValid, deadline);
         // Require acks after catching up, or the applier would wait forever for them, and before enabling writes, so
@@ -466,7 +468,7 @@ public final class MysqlEngine extends SqlEngine {
             }
             if (!polled && status.semiSync().sourceEnabled()) {
                 // Otherwise the applier's commits wait forever for acks from a replica that already has them.
-                commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
+                commands.runExpectingStall(operation, plugins.translate(DISABLE_SEMI_SYNC), deadline);
             }
             if (!polled && status.source() != null) {
                 if (!status.applierRunning()) {
@@ -484,12 +486,12 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
-    private static String requiredAcksSql(int requiredAcks) {
-        return "SET GLOBAL rpl_semi_sync_source_wait_for_replica_count=" + requiredAcks
+    private String requiredAcksSql(int requiredAcks) {
+        return plugins.translate("SET GLOBAL rpl_semi_sync_source_wait_for_replica_count=" + requiredAcks
                 + ", GLOBAL rpl_semi_sync_source_timeout=" + MAX_ACK_TIMEOUT
                 + ", GLOBAL rpl_semi_sync_source_wait_no_replica=1"
                 + ", GLOBAL rpl_semi_sync_source_wait_point=AFTER_SYNC"
-                + ", GLOBAL rpl_semi_sync_source_enabled=1";
+                + ", GLOBAL rpl_semi_sync_source_enabled=1");
     }
 
     @Override
@@ -498,12 +500,12 @@ public final class MysqlEngine extends SqlEngine {
         String operation = "setting required acks to " + requiredAcks;
         verifyRequiredAcks(operation, expectedAcks, deadline);
         if (requiredAcks > 0) {
-            if (!plugins.sourceLoaded()) {
+            if (!plugins.sourceLoaded() && !rereadPlugins(deadline).sourceLoaded()) {
                 throw pluginMissing(operation);
             }
             commands.run(operation, requiredAcksSql(requiredAcks), deadline);
         } else if (plugins.sourceLoaded()) {
-            commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
+            commands.runExpectingStall(operation, plugins.translate(DISABLE_SEMI_SYNC), deadline);
         }
         stallResolver.onRequiredAcksSet();
     }
@@ -518,7 +520,7 @@ public final class MysqlEngine extends SqlEngine {
             commands.run(operation, RESET_REPLICA, deadline);
         }
         if (plugins.replicaLoaded() && status.semiSync().replicaEnabled()) {
-            commands.run(operation, "SET GLOBAL rpl_semi_sync_replica_enabled=0", deadline);
+            commands.run(operation, plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=0"), deadline);
         }
         scheduleChannelRestart();
         EventScheduler.enable(commands, settings().manageEvents(), deadline);
@@ -574,6 +576,14 @@ public final class MysqlEngine extends SqlEngine {
         }
     }
 
+    /** Reads the plugins again: one may have been installed since the last housekeeping round. */
+    private SemiSyncPlugins rereadPlugins(long deadline) throws EngineException {
+        SemiSyncPlugins loaded = SemiSyncPlugins.of(
+                commands.run("checking the semi-sync plugins", SemiSyncPlugins.SQL, deadline).get(0));
+        plugins = loaded;
+        return loaded;
+    }
+
     private EngineException pluginMissing(String operation) {
         return new EngineException(operation + ": the semi-sync plugin is not loaded: " + plugins.installSql());
     }
@@ -583,13 +593,13 @@ public final class MysqlEngine extends SqlEngine {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
-        if (request.sendsAcks() && !plugins.replicaLoaded()) {
+        if (request.sendsAcks() && !plugins.replicaLoaded() && !rereadPlugins(deadline).replicaLoaded()) {
             throw pluginMissing(operation + " with semi-sync");
         }
         evictor.awaitPendingStatement(operation, deadline);
         ReplicaStatus status = setReadOnly(operation, deadline);
         String semiSyncSql = plugins.replicaLoaded() && status.semiSync().replicaEnabled() != request.sendsAcks()
-                ? "SET GLOBAL rpl_semi_sync_replica_enabled=" + (request.sendsAcks() ? 1 : 0) + ";"
+                ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
         boolean configured = request.source().equals(status.source()) && retriesEverySecond(operation, deadline);
         if (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING && !(configured && semiSyncSql.isEmpty())) {
@@ -616,7 +626,7 @@ public final class MysqlEngine extends SqlEngine {
         if (status.semiSync().sourceEnabled()) {
             // Last, because it takes a second. The server is read-only, so no waiting commit is falsely reported as
             // acknowledged.
-            commands.runExpectingStall(operation, DISABLE_SEMI_SYNC, deadline);
+            commands.runExpectingStall(operation, plugins.translate(DISABLE_SEMI_SYNC), deadline);
         }
     }
 

@@ -44,6 +44,8 @@ import org.jspecify.annotations.Nullable;
  * {@link #reset} and {@link #observeRunning}; any thread may call the other methods.
  */
 final class SqlObserver implements AutoCloseable {
+    private static final int UNKNOWN_VARIABLE = 1193;
+
     private final LocalServer local;
     private final ServerMonitor<ServerProcess> monitor;
     private final StatusQueries queries;
@@ -144,6 +146,10 @@ final class SqlObserver implements AutoCloseable {
         } catch (MysqlException e) {
             if (e.kind() == MysqlException.Kind.CONNECTION_LOST) {
                 local.exitHandler().recheck();
+            }
+            if (e.code() == UNKNOWN_VARIABLE) {
+                // A plugin was uninstalled.
+                attachedInstance = "";
             }
             status = lastStatus;
             // At its connection limit, the server may have accepted the probe on the one connection reserved for

@@ -6,13 +6,16 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 
 /**
@@ -49,12 +52,18 @@ public final class TestCluster implements AutoCloseable {
 
     /** Starts all processes. Use {@link #awaitPrimary} to wait until the group has been adopted. */
     public static TestCluster open(TestClusterSpec spec) throws IOException, SQLException {
+        return open(spec, MysqlServer::new);
+    }
+
+    /** As {@link #open(TestClusterSpec)}, with a factory that chooses the version of each MySQL server of the main group. */
+    public static TestCluster open(TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory)
+            throws IOException, SQLException {
         Files.createDirectories(spec.workDir());
         TestTopology topology = new TestTopology(spec);
         TestCluster cluster = null;
         try {
             cluster = new TestCluster(spec, topology);
-            cluster.start();
+            cluster.start(mysqlFactory);
             return cluster;
         } catch (IOException | RuntimeException e) {
             if (cluster == null) {
@@ -66,13 +75,13 @@ public final class TestCluster implements AutoCloseable {
         }
     }
 
-    private void start() throws IOException {
+    private void start(Function<ServerSpec, SqlServer> mysqlFactory) throws IOException {
         if (!spec.embeddedDns()) {
             dns.server().start();
         }
         masters.configure(dns);
         masters.processes().startAll();
-        servers.start();
+        servers.start(mysqlFactory);
         if (spec.embeddedDns()) {
             // As a secondary it transfers the zone from the masters, which are up by now.
             dns.server().start();

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.function.Function;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
@@ -48,7 +49,7 @@ public final class TestServers {
     }
 
     /** Starts the main group. */
-    void start() throws IOException {
+    void start(Function<ServerSpec, SqlServer> mysqlFactory) throws IOException {
         List<ServerSpec> servers = new ArrayList<>();
         for (int i = 1; i <= spec.members(); i++) {
             String host = topology.serverHosts(i).get(0);
@@ -57,7 +58,7 @@ public final class TestServers {
                     .withHost(topology.host(host)));
         }
         ReplicatedGroup<? extends DatabaseServer> started = switch (spec.engine()) {
-            case MYSQL -> registerSqlGroup(ReplicatedGroup.start(servers, MysqlServer::new));
+            case MYSQL -> registerSqlGroup(ReplicatedGroup.start(servers, mysqlFactory));
             case MARIADB -> registerSqlGroup(ReplicatedGroup.start(servers, MariadbServer::new));
             case REDIS -> ReplicatedGroup.start(servers, RedisServer::new);
             case ELASTICSEARCH -> startConsumers(ReplicatedGroup.start(servers, this::newElasticsearchCluster));

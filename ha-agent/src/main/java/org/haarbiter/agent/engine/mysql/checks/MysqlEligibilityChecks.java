@@ -158,7 +158,7 @@ public final class MysqlEligibilityChecks {
                 "privileges for the agent",
                 (session, deadline, found) -> checkPrivileges(session, user, deadline, found));
         checks.runAdvisory("performance_schema setting", MysqlEligibilityChecks::checkPerformanceSchema);
-        checkStartOptions(checks, "replica_skip_errors", "SHOW BINARY LOG STATUS");
+        checkStartOptions(checks, "replica_skip_errors", SqlDialect.MYSQL);
     }
 
     private static void checkPrivileges(MysqlConnection session, String user, long deadline, ProblemCollector found)
@@ -166,7 +166,7 @@ public final class MysqlEligibilityChecks {
         List<QueryResult> results = session.run(SCHEDULER_SQL + ";" + Privileges.sql(user), deadline);
         Privileges privileges = new Privileges(results.get(1));
         privileges.check(PROMOTION_PRIVILEGES, SqlDialect.MYSQL.agentPrivileges(), found);
-        String grant = privileges.grantSql(List.of("EVENT", "SET_ANY_DEFINER"));
+        String grant = privileges.grantSql(List.of("EVENT", SqlDialect.MYSQL.definerPrivilege(session.serverVersion())));
         if (!results.get(0).variable("event_scheduler").equals("DISABLED") && !grant.isEmpty()) {
             found.addProblem(Problem.info(
                     ProblemCode.EVENTS_NOT_RUNNING,
@@ -197,14 +197,13 @@ public final class MysqlEligibilityChecks {
      * Checks the startup options that block a promotion, on MySQL and MariaDB.
      *
      * @param skipErrorsVariable the variable that lists the errors that the applier skips
-     * @param logStatusSql the statement that shows the binary log's filters
      */
-    public static void checkStartOptions(CheckRunner checks, String skipErrorsVariable, String logStatusSql)
+    public static void checkStartOptions(CheckRunner checks, String skipErrorsVariable, SqlDialect dialect)
             throws MysqlException {
         checks.runBlocking(
                 "binary log filters",
                 (session, deadline, found) ->
-                        checkBinlogFilters(session.run(logStatusSql, deadline).get(0), found));
+                        checkBinlogFilters(session.run(dialect.binaryLogStatusSql(session.serverVersion()), deadline).get(0), found));
         checks.runBlocking("start options", (session, deadline, found) -> {
             QueryResult variables = session.run(
                             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','innodb_force_recovery','"

@@ -8,18 +8,22 @@ import org.haarbiter.common.model.ProblemCode;
 
 /**
  * The state of MySQL's semi-sync plugins, without which their variables do not exist. Each member needs both, because
- * it may become a primary or a replica.
+ * it may become a primary or a replica. Before MySQL 9 each plugin also exists in a legacy generation, whose names have
+ * "master" and "slave". The generations interoperate, but a server cannot load both generations of one plugin.
  *
  * @param sourceLoaded true if commits can wait for acks
  * @param replicaLoaded true if the server can send acks
  * @param replicaEnabled true if the server does send acks, because its group requires them
  * @param readOnly true if super_read_only prevents loading plugins, even for root
+ * @param legacySource true if the loaded source plugin is rpl_semi_sync_master
+ * @param legacyReplica true if the loaded replica plugin is rpl_semi_sync_slave
  */
-public record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boolean replicaEnabled, boolean readOnly) {
-    public static final SemiSyncPlugins UNKNOWN = new SemiSyncPlugins(false, false, false, false);
+public record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boolean replicaEnabled, boolean readOnly, boolean legacySource, boolean legacyReplica) {
+    public static final SemiSyncPlugins UNKNOWN = new SemiSyncPlugins(false, false, false, false, false, false);
 
     public static final String SQL = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
-            + " ('rpl_semi_sync_source_enabled','rpl_semi_sync_replica_enabled','super_read_only')";
+            + " ('rpl_semi_sync_source_enabled','rpl_semi_sync_replica_enabled','super_read_only',"
+            + "'rpl_semi_sync_master_enabled','rpl_semi_sync_slave_enabled')";
 
     /**
      * Loads the source plugin. This stops a polling thread, which takes up to a second and blocks all queries for
@@ -30,12 +34,35 @@ public record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boole
     private static final String INSTALL_REPLICA = "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'";
 
     public static SemiSyncPlugins of(QueryResult variables) {
-        String replicaSetting = variables.variable("rpl_semi_sync_replica_enabled");
+        boolean legacySource = !variables.variable("rpl_semi_sync_master_enabled").isEmpty();
+        boolean legacyReplica = !variables.variable("rpl_semi_sync_slave_enabled").isEmpty();
+        String replicaSetting =
+                variables.variable(legacyReplica ? "rpl_semi_sync_slave_enabled" : "rpl_semi_sync_replica_enabled");
         return new SemiSyncPlugins(
-                !variables.variable("rpl_semi_sync_source_enabled").isEmpty(),
+                legacySource || !variables.variable("rpl_semi_sync_source_enabled").isEmpty(),
                 !replicaSetting.isEmpty(),
                 replicaSetting.equals("ON"),
-                variables.variable("super_read_only").equals("ON"));
+                variables.variable("super_read_only").equals("ON"),
+                legacySource,
+                legacyReplica);
+    }
+
+    /**
+     * Replaces the current names of semi-sync variables, status counters and libraries with those of the loaded plugins.
+     *
+     * @param text a name, or SQL that contains no user-supplied value
+     */
+    public String translate(String text) {
+        String result = text;
+        if (legacySource) {
+            result = result.replace("_source_wait_for_replica_count", "_source_wait_for_slave_count")
+                    .replace("_source_wait_no_replica", "_source_wait_no_slave")
+                    .replace("pl_semi_sync_source", "pl_semi_sync_master")
+                    .replace("semisync_source", "semisync_master");
+        }
+        return legacyReplica
+                ? result.replace("pl_semi_sync_replica", "pl_semi_sync_slave").replace("semisync_replica", "semisync_slave")
+                : result;
     }
 
     /**

@@ -2,7 +2,9 @@ package org.haarbiter.agent.engine.mysql.client;
 
 import java.util.List;
 import org.haarbiter.agent.engine.EngineCapabilities;
+import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
 
 /** The statements and properties in which MySQL and MariaDB differ, for the code that both engines share. */
 public enum SqlDialect {
@@ -36,6 +38,32 @@ public enum SqlDialect {
 
     public EngineCapabilities capabilities() {
         return capabilities;
+    }
+
+    /** The sentence that rejects a server of this version as too old; null if the version is supported. */
+    public @Nullable String versionRejection(String serverVersion) {
+        String version = ServerVersion.of(serverVersion) + "." + ServerVersion.patchOf(serverVersion);
+        // MySQL 8.0.27 introduced GTID_ONLY, which every channel of the agent uses.
+        boolean supported = this == MYSQL ? ServerVersion.isAtLeast(version, 8, 0, 27) : ServerVersion.isAtLeast(version, 10, 11, 0);
+        return supported
+                ? null
+                : productName + " " + version + " is not supported (must be " + (this == MYSQL ? "8.0.27" : "10.11")
+                        + " or newer).";
+    }
+
+    /** The statement that shows the binary log's position and filters. MySQL 8.2 renamed it. */
+    public String binaryLogStatusSql(String serverVersion) {
+        return this == MYSQL && ServerVersion.isAtLeast(serverVersion, 8, 2, 0)
+                ? "SHOW BINARY LOG STATUS"
+                : "SHOW MASTER STATUS";
+    }
+
+    /** The privilege to alter an event of another definer. MySQL 8.2 replaced it, and converts it in an upgrade. */
+    public String definerPrivilege(String serverVersion) {
+        return switch (this) {
+            case MYSQL -> ServerVersion.isAtLeast(serverVersion, 8, 2, 0) ? "SET_ANY_DEFINER" : "SET_USER_ID";
+            case MARIADB -> "SET USER";
+        };
     }
 
     /** The global privileges that the agent's account requires. */

@@ -6,6 +6,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
@@ -153,7 +154,7 @@ public final class MysqlClone {
         List<QueryResult> results = session.run(
                 "SELECT @@global.read_only, @@global.offline_mode;"
                         + "SELECT PLUGIN_STATUS FROM information_schema.PLUGINS WHERE PLUGIN_NAME='clone';"
-                        + "SHOW GLOBAL VARIABLES LIKE 'rpl_semi_sync_source_enabled'",
+                        + SemiSyncPlugins.SQL,
                 statementDeadline());
         if (results.get(0).text(0, 0).equals("0") && results.get(0).text(0, 1).equals("0")) {
             throw new EngineException(operation + ": the server is writable (must be fenced)");
@@ -165,9 +166,10 @@ public final class MysqlClone {
         }
         session.run("SET GLOBAL offline_mode=1; SET GLOBAL super_read_only=1", statementDeadline());
         replication.stopReplicationIfAny(operation, deadline);
-        if (results.get(2).variable("rpl_semi_sync_source_enabled").equals("ON")) {
+        String sourceEnabled = SemiSyncPlugins.of(results.get(2)).translate("rpl_semi_sync_source_enabled");
+        if (results.get(2).variable(sourceEnabled).equals("ON")) {
             // The clients are disconnected, so none sees a released commit succeed.
-            session.run("SET GLOBAL rpl_semi_sync_source_enabled=0", statementDeadline());
+            session.run("SET GLOBAL " + sourceEnabled + "=0", statementDeadline());
         }
         ReplicationTls tls = settings.replicationTls();
         session.run(

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.workarounds;
 
 import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -51,6 +52,8 @@ final class BlockedCloneResolver implements AutoCloseable {
     private boolean lockRequested;
 
     private boolean lockHeld;
+
+    private SemiSyncPlugins plugins = SemiSyncPlugins.UNKNOWN;
 
     /** True while semi-sync may be disabled. It must be re-enabled before anything else is done. */
     private volatile boolean semiSyncDisabled;
@@ -146,16 +149,17 @@ final class BlockedCloneResolver implements AutoCloseable {
             throws MysqlException {
         lockConnection.withSession(server, deadline, session -> {
             if (!lockRequested) {
+                plugins = SemiSyncPlugins.of(session.run(SemiSyncPlugins.SQL, deadline).get(0));
                 session.run("SET SESSION lock_wait_timeout=60", deadline);
                 lockRequested = true;
-                session.send("FLUSH TABLES WITH READ LOCK;" + ENABLE_SEMI_SYNC);
+                session.send("FLUSH TABLES WITH READ LOCK;" + plugins.translate(ENABLE_SEMI_SYNC));
             }
             // If there are more sessions than one batch kills, the next probe continues.
             if (isLockBlocked(connection, server, session, deadline)
                     && writeResolver.disconnectAll(connection, server, deadline)
                             < BlockedWriteResolver.MAX_KILL_BATCH) {
                 semiSyncDisabled = true;
-                connection.run(server, "SET GLOBAL rpl_semi_sync_source_enabled=0", deadline);
+                connection.run(server, plugins.translate("SET GLOBAL rpl_semi_sync_source_enabled=0"), deadline);
                 session.await(deadline);
                 lockHeld = true;
                 enableSemiSync(connection, server, deadline);
@@ -196,7 +200,7 @@ final class BlockedCloneResolver implements AutoCloseable {
 
     private void enableSemiSync(ReconnectingMysqlConnection connection, ServerProcess server, long deadline)
             throws MysqlException {
-        connection.run(server, ENABLE_SEMI_SYNC, deadline);
+        connection.run(server, plugins.translate(ENABLE_SEMI_SYNC), deadline);
         semiSyncDisabled = false;
         // No client saw the released commits succeed.
         driftDetector.reset();

@@ -44,12 +44,12 @@ class ProblemCollectorTest {
     @Test
     void missingSourcePluginBlocksOnlySemiSyncReplica() {
         ProblemCollector semiSync = new ProblemCollector();
-        new SemiSyncPlugins(false, true, true, false).check(semiSync);
+        new SemiSyncPlugins(false, true, true, false, false, false).check(semiSync);
         assertThat(semiSync.blockers()).map(Problem::code).containsExactly(ProblemCode.SEMI_SYNC_PLUGIN_MISSING);
         assertThat(semiSync.problems()).isEmpty();
 
         ProblemCollector async = new ProblemCollector();
-        new SemiSyncPlugins(false, true, false, false).check(async);
+        new SemiSyncPlugins(false, true, false, false, false, false).check(async);
         assertThat(async.blockers()).isEmpty();
         assertThat(async.problems()).isEqualTo(semiSync.blockers());
     }

@@ -1,0 +1,24 @@
+package org.haarbiter.system;
+
+import org.haarbiter.testkit.ServerBinaries;
+import org.junit.jupiter.api.Assumptions;
+
+/** The older MySQL versions, which not every machine can install. A test that needs a missing one is skipped. */
+public final class MysqlVersions {
+    private MysqlVersions() {}
+
+    /** Returns MySQL 8.0, or skips the test. */
+    public static ServerBinaries.Program assume80() {
+        return ServerBinaries.mysql80().orElseGet(() -> skip("8.0", "HA_MYSQLD_80"));
+    }
+
+    /** Returns MySQL 8.4, or skips the test. */
+    public static ServerBinaries.Program assume84() {
+        return ServerBinaries.mysql84().orElseGet(() -> skip("8.4", "HA_MYSQLD_84"));
+    }
+
+    private static ServerBinaries.Program skip(String series, String variable) {
+        return Assumptions.abort("needs micromamba, to install MySQL " + series
+                + " with scripts/install-servers.sh mysql-8; or set " + variable + " to its mysqld");
+    }
+}
