@@ -20,6 +20,7 @@ audit-file: /var/lib/ha-arbiter/master/audit.jsonl
 #   interval-seconds: 3600          # 0 turns them off
 #   keep: 48
 
+# adoption: manual                  # a new group is only observed until 'hactl adopt'; automatic: it is adopted without a command
 durability: lossless                # lossless | bounded | available; for newly adopted groups ('hactl group set' changes existing ones)
 # on-no-sync-replica: wait          # lossless, with no sync replica left: wait | degrade (writes continue, no automatic failover) | block
 # sync-replica-timeout-millis: 10000 # how long commits wait for a sync replica before that applies

@@ -54,7 +54,7 @@ const matches = (group, text) => text === group.state
 /** Summarizes the fleet in one sentence, in the past tense if the data is stale. @param {any} status */
 function headline({groups, timestampMillis}) {
   const inState = state => groups.filter(group => group.state === state).length;
-  const [down, switching, adopted] = [inState('down'), inState('switching'), groups.length - inState('not-adopted')];
+  const [down, switching, adopted] = [inState('down'), inState('switching'), groups.length - inState('not-adopted') - inState('observed')];
   if (!adopted) return html`<h1>No group is ${groups.length ? 'adopted' : 'known'} yet</h1>`;
   const fraction = number => `${number} of ${count(adopted, 'group')}`;
   const sentence = down ? `${fraction(down)} ${isStale() ? 'did' : down === 1 ? 'does' : 'do'} not accept writes`
@@ -78,7 +78,7 @@ const counts = (groups, text) => html`<ul class="counts">${Object.keys(STATES).m
 /** The groups that need an operator, merged by cause: an unreachable site, or the code of the worst problem. @param {any[]} groups */
 function causes(groups) {
   const cause = group => group.health.unreachableSites.length ? `site ${group.health.unreachableSites[0]}` : group.problems[0]?.code;
-  const affected = groups.filter(group => ['down', 'degraded', 'not-adopted'].includes(group.state)).sort(byUrgency);
+  const affected = groups.filter(group => ['down', 'degraded', 'not-adopted', 'observed'].includes(group.state)).sort(byUrgency);
   return [...Map.groupBy(affected, group => `${group.state} ${cause(group)}`).values()].flatMap(related => related.length >= MIN_MERGED_GROUPS ? [related] : related.map(group => [group]))
     .sort((a, b) => byUrgency(a[0], b[0]));
 }

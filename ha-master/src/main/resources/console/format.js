@@ -7,6 +7,7 @@ export const STATES = {
   switching: {symbol: '➜', singular: 'is switching', plural: 'are switching'},
   degraded: {symbol: '▲', singular: 'has a problem', plural: 'have a problem'},
   'not-adopted': {symbol: '?', singular: 'is not adopted', plural: 'are not adopted'},
+  observed: {symbol: '○', singular: 'is only observed', plural: 'are only observed'},
   paused: {symbol: '‖', singular: 'is paused', plural: 'are paused'},
   ok: {symbol: '', singular: 'is healthy', plural: 'are healthy'},
 };

@@ -57,7 +57,7 @@ function topology(members) {
 /** The commands for one member, collapsed so that the buttons do not crowd out the data. @param {any} group @param {any} member */
 function memberMenu(group, member) {
   const subject = {group: group.name, member: member.name, epoch: group.epoch};
-  if (member.role === 'primary' && group.phase === 'steady') return nothing;
+  if (group.state === 'observed' || (member.role === 'primary' && group.phase === 'steady')) return nothing;
   const replica = group.epoch && !['primary', 'none'].includes(member.role);
   const inDowntime = group.problems.some(({code, subject}) => code === 'MEMBER_IN_DOWNTIME' && subject === member.name);
   return html`<details class="menu"><summary aria-label="Actions for ${member.name}">Actions</summary><div>${button('promote', subject)}${replica ? html`
@@ -111,9 +111,9 @@ function unknown(name, log) {
 /** States first whether the group accepts writes, then what else applies. @param {any} group */
 function heading({name, state, members, problems, pause}) {
   // The other states are defined by writability.
-  const writable = ['switching', 'not-adopted'].includes(state) ? members.some(member => member.state === 'running' && member.writes.writable) : state !== 'down';
-  const writes = writable ? (isStale() ? 'accepted' : 'accepts') : state === 'not-adopted' ? 'is not known to accept' : `${isStale() ? 'did' : 'does'} not accept`;
-  const condition = {ok: 'healthy', switching: 'switching', 'not-adopted': 'not adopted', degraded: count(problems.filter(({severity}) => severity !== 'info').length, 'problem')}[state];
+  const writable = ['switching', 'not-adopted', 'observed'].includes(state) ? members.some(member => member.state === 'running' && member.writes.writable) : state !== 'down';
+  const writes = writable ? (isStale() ? 'accepted' : 'accepts') : ['not-adopted', 'observed'].includes(state) ? 'is not known to accept' : `${isStale() ? 'did' : 'does'} not accept`;
+  const condition = {ok: 'healthy', switching: 'switching', 'not-adopted': 'not adopted', observed: 'only observed', degraded: count(problems.filter(({severity}) => severity !== 'info').length, 'problem')}[state];
   return [`${name} ${writes} writes`, condition, pause && 'paused'].filter(Boolean).join(' · ');
 }
 

@@ -218,6 +218,7 @@ set_up() {
   for job in "${jobs[@]}"; do wait "$job"; done
   cat >/etc/ha-arbiter/ha-master.yaml <<YAML
 cluster-id: units
+adoption: automatic
 name: m1
 masters:
   m1: {raft: "127.0.0.1:7101", agents: "127.0.0.1:7201", admin: "127.0.0.1:7301"}

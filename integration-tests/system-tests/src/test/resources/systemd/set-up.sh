@@ -60,5 +60,5 @@ ha-agent check --settings-only --config /etc/ha-arbiter/agent-db1.yaml
 systemctl start ha-master
 systemctl enable --now ha-agent@db1
 export HA_MASTERS=127.0.0.1:7301
-until hactl status | grep -q not-adopted; do sleep 0.2; done
+until hactl status | grep -q observed; do sleep 0.2; done
 hactl promote members db1 --yes --reason "the only member"

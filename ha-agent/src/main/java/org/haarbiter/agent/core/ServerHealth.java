@@ -16,7 +16,9 @@ import org.jspecify.annotations.Nullable;
  * @param epoch the epoch of that goal; 0 if there is none
  * @param writableEpoch the epoch in which the agent enabled writes, if a probe has confirmed it. Otherwise 0, and also
  *     0 as soon as a fence is due or running
- * @param replicating true if the server receives and applies from the desired source
+ * @param observedPrimary true if the group is not adopted, and the server is writable and has no source
+ * @param replicating true if the server receives and applies from the desired source; from any source if the group is
+ *     not adopted
  * @param rejectsReads true if the server, as a replica, rejects read-only clients
  * @param lagMillis the replication lag, in ms; -1 if unknown
  * @param probedNanos the start time of the probe behind these values, on the agent's monotonic clock
@@ -28,6 +30,7 @@ public record ServerHealth(
         @Nullable TargetRole role,
         long epoch,
         long writableEpoch,
+        boolean observedPrimary,
         boolean replicating,
         boolean rejectsReads,
         long lagMillis,
@@ -50,19 +53,21 @@ public record ServerHealth(
                 && server.writable()
                 && reconciler.reflectsWritesEnabled(probes.respondedNanos())
                 && !reconciler.isFencing();
+        // A load balancer must keep working before adoption and after a release. A new member of an adopted group has an epoch.
+        boolean observed = running && goal != null && goal.role() == TargetRole.OBSERVE && goal.epoch() == 0;
+        boolean managedReplica = running
+                && goal != null
+                && goal.role() == TargetRole.REPLICA
+                && Reconciler.replicatesFromSource(server, goal)
+                && (completeness.caughtUp() || goal.primaryPosition().isEmpty());
         return new ServerHealth(
                 server.state(),
                 server.detail(),
                 goal == null ? null : goal.role(),
                 goal == null ? 0 : goal.epoch(),
                 writable ? state.writableEpoch() : 0,
-                running
-                        && goal != null
-                        && goal.role() == TargetRole.REPLICA
-                        && Reconciler.replicatesFromSource(server, goal)
-                        && server.applying()
-                        && (completeness.caughtUp() || goal.primaryPosition().isEmpty())
-                        && !server.rebuilding(),
+                observed && server.writable() && server.source() == null,
+                (managedReplica || (observed && server.receiving())) && server.applying() && !server.rebuilding(),
                 reconciler.rejectsReads(server),
                 server.lagMillis(),
                 probes.probeStartNanos(),

@@ -175,6 +175,9 @@ public final class HealthChecks {
     }
 
     private Result checkPrimary(ServerHealth health) {
+        if (health.observedPrimary()) {
+            return Result.PASS;
+        }
         if (health.writableEpoch() == 0) {
             return Result.fail(
                     health.role() == TargetRole.PRIMARY

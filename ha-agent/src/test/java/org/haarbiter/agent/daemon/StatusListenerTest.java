@@ -29,7 +29,7 @@ class StatusListenerTest {
     private static final MemberIdentity IDENTITY = new MemberIdentity(
             "orders", "db-1", "north", new HostPort("10.0.0.1", 3306), new HostPort("10.0.0.1", 7401), true);
     private static final ServerHealth WRITABLE =
-            new ServerHealth(ServerState.RUNNING, "", TargetRole.PRIMARY, 3, 3, false, false, 0, 0, false);
+            new ServerHealth(ServerState.RUNNING, "", TargetRole.PRIMARY, 3, 3, false, false, false, 0, 0, false);
 
     private static final int BURST = 50;
 

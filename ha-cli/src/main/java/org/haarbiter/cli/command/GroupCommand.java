@@ -162,9 +162,10 @@ final class GroupCommand extends ParentCommand {
             PrintWriter out = hactl.context().out();
             TablePrinter printer = hactl.printer();
             out.println(printer.bold("Group " + view.name()) + ": " + printer.state(view.state())
-                    + (view.primary().isEmpty()
+                    + (view.primary().isEmpty() ? "" : ", primary " + view.primary())
+                    + (view.epoch() == 0
                             ? ""
-                            : ", primary " + view.primary() + ", epoch " + view.epoch() + ", "
+                            : ", epoch " + view.epoch() + ", "
                                     + view.guarantees().durability()));
             hactl.problemPrinter().print(view.problems());
             RegistrationView registration = view.registration();

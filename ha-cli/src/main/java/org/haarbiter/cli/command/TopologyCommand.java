@@ -31,7 +31,7 @@ final class TopologyCommand extends ArbiterCommand {
     private void print(GroupView view) {
         TablePrinter printer = hactl().printer();
         out().println(printer.bold("Group " + view.name()) + ": " + printer.state(view.state())
-                + (view.primary().isEmpty()
+                + (view.epoch() == 0
                         ? ""
                         : ", epoch " + view.epoch() + ", " + view.guarantees().durability()));
         List<List<String>> rows = new ArrayList<>();

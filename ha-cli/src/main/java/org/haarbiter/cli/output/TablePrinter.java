@@ -27,6 +27,7 @@ public record TablePrinter(boolean colored) {
             case "degraded",
                     "switching",
                     "not-adopted",
+                    "observed",
                     "paused",
                     "pending",
                     "unknown",

@@ -8,8 +8,10 @@ public enum GroupState {
     SWITCHING("switching"),
     /** The group is writable but has a problem. */
     DEGRADED("degraded"),
-    /** The arbiter only monitors the group, because its primary is not yet determined. */
+    /** The group is to be adopted, but something prevents that for now. */
     NOT_ADOPTED("not-adopted"),
+    /** The arbiter only monitors the group, and changes nothing until an operator adopts it. */
+    OBSERVED("observed"),
     /** The group is writable, and an operator has paused automation. */
     PAUSED("paused"),
     /** The group is healthy. */

@@ -102,6 +102,7 @@ public enum ProblemCode {
     ES_INDEX_BLOCKED,
 
     // Groups and members, detected by the masters
+    GROUP_OBSERVED,
     GROUP_NOT_ADOPTED,
     LOG_BEHIND_AGENTS,
     FAILOVER_BLOCKED,

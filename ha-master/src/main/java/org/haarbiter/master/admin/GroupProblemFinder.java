@@ -19,8 +19,10 @@ import org.haarbiter.common.model.Severity;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.AdoptionRule;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.ObservationRule;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.rules.Rule;
@@ -127,7 +129,7 @@ final class GroupProblemFinder {
 
     private GroupState computeState(boolean degraded) {
         if (group == null) {
-            return GroupState.NOT_ADOPTED;
+            return AdoptionRule.isObserved(snapshot) ? GroupState.OBSERVED : GroupState.NOT_ADOPTED;
         }
         if (LogRecovery.isOutdated(snapshot)) {
             boolean writable = reports.keySet().stream()
@@ -157,7 +159,9 @@ final class GroupProblemFinder {
         Explanation decisive = observed.decisiveRule();
         Explanation blocking = decisive != null && decisive.outcome().equals("blocks") ? decisive : null;
         if (group == null) {
-            if (blocking != null) {
+            if (AdoptionRule.isObserved(snapshot)) {
+                problems.add(ObservationRule.remedy(snapshot).problem(ProblemCode.GROUP_OBSERVED, Severity.WARNING, "The group is only observed: there is no automatic failover."));
+            } else if (blocking != null) {
                 problems.add(blockedProblem(ProblemCode.GROUP_NOT_ADOPTED, "Automatic failover is off: ", blocking));
             }
             return;

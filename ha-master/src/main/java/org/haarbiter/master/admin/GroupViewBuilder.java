@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -72,7 +73,8 @@ final class GroupViewBuilder {
     }
 
     GroupSummary summary() {
-        String primary = group == null ? "" : group.primary();
+        String primary = observed.primary();
+        Optional<MemberView> primaryView = members.stream().filter(member -> member.name().equals(primary)).findFirst();
         long lag = -1;
         for (MemberView member : members) {
             if (member.role().equals("replica")) {
@@ -85,8 +87,8 @@ final class GroupViewBuilder {
                 engine(),
                 state.label(),
                 primary,
-                group == null ? "" : group.primaryMember().address().toString(),
-                group == null ? "" : group.primaryMember().site(),
+                primaryView.map(MemberView::address).orElse(""),
+                primaryView.map(MemberView::site).orElse(""),
                 group == null ? 0 : group.epoch(),
                 new GroupSummary.Health(
                         members.size() + snapshot.pendingMembers().size(),
@@ -179,7 +181,7 @@ final class GroupViewBuilder {
                         ? 0
                         : Views.millis(
                                 snapshot.nowNanos() - snapshot.timestamps().phaseSinceNanos()),
-                group == null ? "" : group.primary(),
+                observed.primary(),
                 new GroupView.Guarantees(
                         group == null ? "" : group.policy().describe(group.positionKind()),
                         group == null ? "" : Views.label(group.positionKind()),

@@ -123,15 +123,15 @@ final class MemberViewBuilder {
             return false;
         }
         return switch (role) {
-            case "primary" -> group != null && report.writable() && report.writableEpoch() == group.epoch();
-            case "replica" -> report.receiving() && report.applying() && !report.writable();
+            case "primary" -> report.writable() && (group == null || report.writableEpoch() == group.epoch());
+            case "replica" -> report.receiving() && report.applying() && (group == null || !report.writable());
             case "none" -> group == null;
             default -> false;
         };
     }
 
     private @Nullable Long transactionsBehind(ReceivedReport lastReport) {
-        ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
+        ReceivedReport primaryReport = reports.get(observed.primary());
         if (primaryReport == null
                 || primaryReport.report().positionKind() != lastReport.report().positionKind()) {
             return null;

@@ -8,6 +8,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.AdoptionRule;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Rule;
@@ -175,7 +176,20 @@ final class ObservedGroup {
                 .orElse(null);
     }
 
+    /** The recorded primary, or the one that the reports of an observed group show; empty if there is none. */
+    String primary() {
+        if (group != null) {
+            return group.primary();
+        }
+        return AdoptionRule.isObserved(snapshot) ? snapshot.observedPrimary().member() : "";
+    }
+
     String role(String member, @Nullable Member recorded) {
+        ReceivedReport lastReport = reports.get(member);
+        if (group == null && lastReport != null && !primary().isEmpty()) {
+            boolean replicates = lastReport.report().source() != null || lastReport.report().receiving();
+            return member.equals(primary()) ? "primary" : replicates ? "replica" : "none";
+        }
         if (group == null || recorded == null) {
             return "none";
         }

@@ -25,8 +25,10 @@ import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Explanation;
 import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.Verdict;
+import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.PendingHooks;
@@ -122,6 +124,16 @@ public final class Arbiter {
         for (Group group : newState.changedSince(before)) {
             if (trackers.getOrCreate(group.name()).onApplied(group, nowNanos)) {
                 onPhaseChanged(group, nowNanos);
+            }
+        }
+        // Every master notes these records, so that a new leader does not repeat them.
+        List<AuditEvent> known = before.recentEvents();
+        long knownIndex = known.isEmpty() ? 0 : known.get(known.size() - 1).index();
+        List<AuditEvent> events = newState.recentEvents();
+        for (int i = events.size() - 1; i >= 0 && events.get(i).index() > knownIndex; i--) {
+            GroupTracker tracker = trackers.get(events.get(i).group());
+            if (tracker != null && events.get(i).kind().equals(FleetEntries.FailoverSkipped.KIND)) {
+                tracker.onFailureRecorded(nowNanos);
             }
         }
     }
@@ -548,6 +560,7 @@ public final class Arbiter {
                 tracker.history(),
                 tracker.maxGapNanos(nowNanos),
                 tracker.epochs(),
+                tracker.observedPrimary(),
                 inPriorityOrder,
                 // Only needed when site settings may move groups.
                 state.sites().isEmpty() ? 0 : switchLimiter.otherSwitches(name, nowNanos),

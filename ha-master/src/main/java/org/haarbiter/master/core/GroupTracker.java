@@ -19,6 +19,7 @@ import org.haarbiter.master.core.observed.GroupTimestamps;
 import org.haarbiter.master.core.observed.HeartbeatFilter;
 import org.haarbiter.master.core.observed.HighWaterMarks;
 import org.haarbiter.master.core.observed.NodeReportAggregator;
+import org.haarbiter.master.core.observed.ObservedPrimary;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
@@ -49,6 +50,7 @@ final class GroupTracker {
     private final WriteAvailabilityTracker writeAvailability;
     private HeartbeatFilter heartbeatFilter = new HeartbeatFilter();
     private EpochReports epochs = new EpochReports();
+    private ObservedPrimary observedPrimary = ObservedPrimary.NONE;
     private final UnconnectedAgents unconnected = new UnconnectedAgents();
     private final TreeMap<String, ReceivedReport> reports = new TreeMap<>();
 
@@ -233,6 +235,7 @@ final class GroupTracker {
         Group group = adopted;
         String member = latest.report().member();
         reports.put(member, latest);
+        observedPrimary = group == null ? observedPrimary.after(latest, reports.values()) : ObservedPrimary.NONE;
         if (group != null && member.equals(group.primary())) {
             writeAvailability.onPrimaryReport(latest);
             confirmLogByPrimary(group);
@@ -303,6 +306,15 @@ final class GroupTracker {
 
     PositionHistory history() {
         return history;
+    }
+
+    ObservedPrimary observedPrimary() {
+        return observedPrimary;
+    }
+
+    /** Called when the audit log has recorded a failure of the observed primary. */
+    void onFailureRecorded(long nowNanos) {
+        observedPrimary = observedPrimary.withFailureRecorded(nowNanos);
     }
 
     EpochReports epochs() {

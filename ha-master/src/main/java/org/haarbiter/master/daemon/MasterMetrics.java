@@ -8,10 +8,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.AdoptionRule;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.CheckedEndpoint;
@@ -68,7 +70,7 @@ final class MasterMetrics {
     MasterMetrics(CollectorRegistry registry) {
         leader = Gauge.build("ha_master_leader", "1 if this master is the leader, otherwise 0")
                 .register(registry);
-        groups = Gauge.build("ha_groups", "groups that are steady, switching or not-adopted; leader only")
+        groups = Gauge.build("ha_groups", "groups that are steady, switching, observed or not-adopted; leader only")
                 .labelNames("state")
                 .register(registry);
         groupEpoch = Gauge.build(
@@ -302,7 +304,7 @@ final class MasterMetrics {
         lastUpdateNanos = nowNanos + 1;
         if (nowNanos - lastCountNanos >= EVALUATION_NANOS) {
             lastCountNanos = nowNanos;
-            countGroups(arbiter);
+            countGroups(arbiter, nowNanos, timestampMillis);
         }
     }
 
@@ -315,7 +317,7 @@ final class MasterMetrics {
         return due;
     }
 
-    private void countGroups(Arbiter arbiter) {
+    private void countGroups(Arbiter arbiter, long nowNanos, long timestampMillis) {
         int steady = 0;
         memberDowntime.clear();
         for (Group group : arbiter.state().groups().values()) {
@@ -327,7 +329,18 @@ final class MasterMetrics {
         int adopted = arbiter.state().groups().size();
         groups.labels("steady").set(steady);
         groups.labels("switching").set(adopted - steady);
-        groups.labels("not-adopted").set(arbiter.groups().size() - adopted);
+        int observed = 0;
+        SortedSet<String> names = arbiter.groups();
+        for (String name : names) {
+            if (arbiter.state().group(name) == null && AdoptionRule.isObserved(arbiter.snapshot(name, nowNanos, timestampMillis))) {
+                observed++;
+                // A released group must not keep its last values, which alerts use.
+                writable.remove(name);
+                candidates.remove(name);
+            }
+        }
+        groups.labels("observed").set(observed);
+        groups.labels("not-adopted").set(names.size() - adopted - observed);
     }
 
     private static boolean isWritablePrimary(Group group, MemberReport report) {

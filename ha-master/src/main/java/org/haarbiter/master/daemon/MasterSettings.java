@@ -32,6 +32,7 @@ import org.haarbiter.master.admin.AccessRole;
 import org.haarbiter.master.admin.Authorizer;
 import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.TokenFile;
+import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.MassFailureSettings;
@@ -473,7 +474,8 @@ public record MasterSettings(
         return new DefaultPolicies(
                 defaults,
                 problem == null ? asynchronous : fallback,
-                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS));
+                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS),
+                root.oneOf("adoption", AdoptionMode.MANUAL));
     }
 
     private static Policy policy(SettingsSection root, Timing timing, Policy defaults) {

@@ -19,6 +19,7 @@ import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
@@ -48,7 +49,7 @@ public final class Warmup {
 
     /** Creates a warm-up with the real arbiter's timeouts. */
     public Warmup(Timeouts timeouts, StateCodec codec) {
-        this.timeouts = timeouts;
+        this.timeouts = timeouts.withPolicies(timeouts.policies().withAdoption(AdoptionMode.AUTOMATIC));
         this.codec = codec;
     }
 

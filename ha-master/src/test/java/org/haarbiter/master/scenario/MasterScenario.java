@@ -37,6 +37,7 @@ import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
@@ -325,6 +326,7 @@ final class MasterScenario {
                             0,
                             NoSyncReplicaPolicy.WAIT,
                             Policy.DEFAULT_PRIORITY));
+                case "adoption" -> policies = policies.withAdoption(AdoptionMode.valueOf(parts[1].toUpperCase(Locale.ROOT)));
                 case "cooldown" -> {
                     int initialMillis = line.millis(parts[1], "a cooldown");
                     cooldown = new FailoverCooldown(initialMillis, 8 * initialMillis, 100 * initialMillis);
@@ -338,7 +340,7 @@ final class MasterScenario {
                     throw line.error("unknown setting '" + parts[0]
                             + "' (known: heartbeat-timeout, lease, replica-wait, drain-timeout, durability,"
                             + " max-lag, sync-replica-timeout, cooldown, switchover-hook-timeout,"
-                            + " failover-hook-timeout)");
+                            + " failover-hook-timeout, adoption)");
             }
             timeouts = new Timeouts(
                     heartbeatTimeout,

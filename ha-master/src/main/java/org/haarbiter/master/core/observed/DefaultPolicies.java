@@ -13,8 +13,9 @@ import org.jspecify.annotations.Nullable;
  * @param asynchronous the policy for groups whose commits cannot wait, such as Redis; never lossless
  * @param streamed the policy for groups whose members consume writes from a message stream, such as Elasticsearch
  *     clusters
+ * @param adoption whether groups are adopted without a command
  */
-public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy streamed) {
+public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy streamed, AdoptionMode adoption) {
 
     /** Loses at most ten seconds of writes. If no replica is left, writes continue after a timeout. */
     public static final Policy ASYNCHRONOUS =
@@ -28,9 +29,14 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
         }
     }
 
-    /** Uses the given policy for every kind of group that supports it. */
+    /** Uses the given policy for every kind of group that supports it, and adopts groups automatically. */
     public static DefaultPolicies of(Policy policy) {
-        return new DefaultPolicies(policy, policy.durability() == Durability.LOSSLESS ? ASYNCHRONOUS : policy, policy);
+        return new DefaultPolicies(policy, policy.durability() == Durability.LOSSLESS ? ASYNCHRONOUS : policy, policy, AdoptionMode.AUTOMATIC);
+    }
+
+    /** A copy with this adoption mode. */
+    public DefaultPolicies withAdoption(AdoptionMode mode) {
+        return new DefaultPolicies(semiSync, asynchronous, streamed, mode);
     }
 
     /** The reason why groups with this position kind cannot have this durability; null if they can. */

@@ -37,6 +37,7 @@ import org.jspecify.annotations.Nullable;
  * @param positions the positions that the group's primaries have reported
  * @param maxGapNanos the longest gap between heartbeats of each live member whose heartbeats were recently late
  * @param epochs the stamps that the agents have reported
+ * @param observedPrimary the primary while the group is not adopted
  * @param inPriorityOrder whether groups are being evaluated in priority order, so that this group may take a free slot
  * @param otherSwitches the number of other groups in a switchover or failover
  * @param queuedSwitches the number of groups waiting for a slot
@@ -58,6 +59,7 @@ public record GroupSnapshot(
         PositionHistory positions,
         SortedMap<String, Long> maxGapNanos,
         EpochReports epochs,
+        ObservedPrimary observedPrimary,
         boolean inPriorityOrder,
         int otherSwitches,
         int queuedSwitches,

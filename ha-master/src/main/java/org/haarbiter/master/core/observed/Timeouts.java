@@ -40,6 +40,11 @@ public record Timeouts(
      */
     public record Waits(int drainTimeoutMillis, int adoptionDelayMillis, int syncReplicaTimeoutMillis) {}
 
+    /** A copy with these policies. */
+    public Timeouts withPolicies(DefaultPolicies other) {
+        return new Timeouts(heartbeatTimeoutMillis, leaseMillis, maxClockDriftPerMille, replicaWaitMillis, waits, other, onQuorumLoss, massFailure, cooldown, readMaxLagMillis, hooks);
+    }
+
     /** The lowest possible limit on a candidate's lag, in ms. */
     public static long minLagLimitMillis(
             int leaseMillis, int maxClockDriftPerMille, int heartbeatTimeoutMillis, int replicaWaitMillis) {

@@ -10,6 +10,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -41,8 +42,43 @@ public final class AdoptionRule {
         if (snapshot.group() != null) {
             return new Skip("the group is adopted");
         }
+        if (isObserved(snapshot)) {
+            return ObservationRule.check(snapshot);
+        }
         String ownerProblem = foreignOwnerReason(snapshot);
         return ownerProblem != null ? new Block(ownerProblem) : checkUnowned(snapshot);
+    }
+
+    /** True if the group is not adopted, and the masters do not try to adopt it. */
+    public static boolean isObserved(GroupSnapshot snapshot) {
+        return snapshot.group() == null
+                && snapshot.ownerCluster().isEmpty()
+                && (snapshot.timeouts().policies().adoption() == AdoptionMode.MANUAL || isPaused(snapshot))
+                && !isAlreadyManaged(snapshot);
+    }
+
+    private static boolean isPaused(GroupSnapshot snapshot) {
+        return snapshot.state().fleetPause() != null
+                || snapshot.reports().values().stream()
+                        .map(member -> snapshot.state().sites().get(member.report().site()))
+                        .anyMatch(site -> site != null && site.pause() != null);
+    }
+
+    /**
+     * True if the agents enforce roles already, so that the primary needs leases: the masters have lost their log, or the group has moved
+     * here. A writable server whose agent has never had a role is not taken over because of another agent's leftover state.
+     */
+    private static boolean isAlreadyManaged(GroupSnapshot snapshot) {
+        boolean managed = false;
+        for (ReceivedReport member : snapshot.reports().values()) {
+            MemberReport report = member.report();
+            if (report.acceptedEpoch() > 0 || report.peerLeaseStatus().stamp().epoch() > 0) {
+                managed = true;
+            } else if (report.writable()) {
+                return false;
+            }
+        }
+        return managed;
     }
 
     /** The message that blocks adoption if another arbiter cluster owns the group; otherwise null. */

@@ -49,10 +49,8 @@ final class PrimaryUnreachableRule {
             }
             MemberReport report = lastReport.report();
             // The repointed replica of a switchover receives from the candidate.
-            boolean seesPrimary = report.receiving()
-                    && group.primaryMember().address().equals(report.source())
-                    && report.sourceLastSeenMillis() >= 0
-                    && Timeouts.nanos(report.sourceLastSeenMillis()) < snapshot.heartbeatTimeoutNanos(primary);
+            boolean seesPrimary = group.primaryMember().address().equals(report.source())
+                    && isInContactWithSource(snapshot, report, primary);
             if (!seesPrimary) {
                 continue;
             }
@@ -71,5 +69,12 @@ final class PrimaryUnreachableRule {
             }
         }
         return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
+    }
+
+    /** True if the replica has received something from its source within the primary's heartbeat timeout. */
+    static boolean isInContactWithSource(GroupSnapshot snapshot, MemberReport replica, String primary) {
+        return replica.receiving()
+                && replica.sourceLastSeenMillis() >= 0
+                && Timeouts.nanos(replica.sourceLastSeenMillis()) < snapshot.heartbeatTimeoutNanos(primary);
     }
 }

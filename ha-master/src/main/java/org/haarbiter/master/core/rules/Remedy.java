@@ -95,7 +95,7 @@ public record Remedy(String text, String command) {
     }
 
     /** The most advanced of the running members with complete data. */
-    private static @Nullable String mostAdvanced(GroupSnapshot snapshot, @Nullable String excluded) {
+    static @Nullable String mostAdvanced(GroupSnapshot snapshot, @Nullable String excluded) {
         Group group = snapshot.group();
         List<ReceivedReport> candidates = new ArrayList<>();
         for (ReceivedReport lastReport : snapshot.reports().values()) {

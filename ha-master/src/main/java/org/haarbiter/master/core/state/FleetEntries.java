@@ -212,6 +212,23 @@ public final class FleetEntries {
     }
 
     /**
+     * The primary of an observed group has failed, and an adopted group would have failed over. Only the audit log changes.
+     *
+     * @param evidence each member's last report
+     */
+    @LogEntry.Kind(FailoverSkipped.KIND)
+    public record FailoverSkipped(String group, String actor, String message, SortedMap<String, String> evidence, long timestampMillis)
+            implements AtAnyEpoch {
+        /** The kind of the entry and of its audit event. */
+        public static final String KIND = "failover-skipped";
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            return state.withEvent(event(index, this, 0, KIND, actor, message, new TreeMap<>(evidence)));
+        }
+    }
+
+    /**
      * An operator has changed the masters' membership. Raft manages the membership itself; this entry records the actor
      * and the reason.
      *

@@ -145,6 +145,7 @@ class ReadmeScreenshots {
         String name = hostName("arbiter", site);
         start(workDir.resolve(name), "ha-master", """
                 cluster-id: production
+                adoption: automatic
                 name: %s
                 masters: {%s}
                 data-directory: raft

@@ -269,6 +269,7 @@ class SecurityIT {
         }
         return Files.writeString(directory.resolve("ha-master.yaml"), """
                 cluster-id: security
+                adoption: automatic
                 name: m%d
                 masters:
                 %sdata-directory: raft

@@ -71,6 +71,7 @@ public final class LoopbackMasters implements AutoCloseable {
                             SITES.get((i - 1) % SITES.size())));
         }
         settings.append("""
+        adoption: automatic
         data-directory: raft
         audit-file: audit.jsonl
         dns:
