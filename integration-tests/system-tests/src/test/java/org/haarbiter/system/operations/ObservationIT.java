@@ -14,7 +14,6 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -42,8 +41,16 @@ import redis.clients.jedis.Jedis;
 class ObservationIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Pattern GENERAL_LOG_ENTRY = Pattern.compile("\t *(\\d+) ([A-Z][A-Za-z ]+)\t(.*)");
-    private static final Pattern SQL_READ = Pattern.compile("(?i)\\s*(/\\*.*?\\*/)?\\s*(SELECT|SHOW|SET (SESSION|NAMES)) .*");
+    private static final Pattern SQL_READ = Pattern.compile("(?i)\\s*(/\\*.*?\\*/)?\\s*(SELECT|SHOW|SET (SESSION|NAMES)) .*|DO 0");
     private static final Pattern REDIS_READ = Pattern.compile("(?i)(auth|ping|info|config get|client (id|list)|acl (list|dryrun))\\b.*");
+
+    /** How the agent finds denied and renamed commands. The server rejects the arguments, and no client has ID 0. */
+    private static final Set<String> REDIS_PERMISSION_PROBES = Set.of(
+            "BGSAVE no-such-argument",
+            "CLIENT KILL ID 0",
+            "CLIENT PAUSE no-number WRITE",
+            "CONFIG SET no-such-setting 0",
+            "REPLICAOF 127.0.0.1 no-port");
 
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("observation");
@@ -75,8 +82,8 @@ class ObservationIT {
         assertThat(HactlRunner.capture(cluster, "status").out())
                 .containsPattern(name + " +" + engine.label() + " +observed +" + primary.name());
         Polling.await("the health checks pass", TIMEOUT)
-                .until(() -> health(primary, "/primary") == 200 && health(successor, "/replica") == 200);
-        assertThat(health(successor, "/primary")).isEqualTo(503);
+                .until(() -> health(primary, 1, "/primary") == 200 && health(successor, 2, "/replica") == 200);
+        assertThat(health(successor, 2, "/primary")).isEqualTo(503);
         for (Callable<List<String>> log : logs) {
             Polling.await("the agent has checked the accounts", TIMEOUT).until(() -> log.call().stream()
                     .anyMatch(statement -> statement.matches("(?i).*(mysql\\.(user|global_priv)|acl list).*")));
@@ -102,9 +109,9 @@ class ObservationIT {
         statements.addAll(logs.get(1).call());
         statements.addAll(logs.get(2).call());
         statements.removeIf((engine.isSql() ? SQL_READ : REDIS_READ).asMatchPredicate());
+        statements.removeAll(REDIS_PERMISSION_PROBES);
         // The slow log does not name accounts, so it also has this test's commands.
-        assertThat(new TreeSet<>(statements)).isEqualTo(engine.isSql() ? Set.of() : Set.of("REPLICAOF NO ONE"));
-        assertThat(statements).hasSizeLessThan(2);
+        assertThat(statements).isEqualTo(engine.isSql() ? List.of() : List.of("REPLICAOF NO ONE"));
         group.close();
     }
 
@@ -141,8 +148,8 @@ class ObservationIT {
         };
     }
 
-    private static int health(DatabaseServer server, String path) throws IOException {
-        HostPort address = cluster.agents().healthAddress(server);
+    private static int health(DatabaseServer server, int number, String path) throws IOException {
+        HostPort address = cluster.agents().healthAddress(server, number);
         var connection = (HttpURLConnection) URI.create("http://" + address + path).toURL().openConnection();
         try {
             return connection.getResponseCode();

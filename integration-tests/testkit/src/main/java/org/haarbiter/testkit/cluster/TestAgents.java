@@ -100,7 +100,12 @@ public final class TestAgents {
 
     /** The address of an agent's health check for load balancers. Not for Elasticsearch. */
     public HostPort healthAddress(DatabaseServer server) {
-        return new HostPort(server.address().host(), HEALTH_PORT + servers.number(server));
+        return healthAddress(server, servers.number(server));
+    }
+
+    /** The same for a member of any group, given its number in that group, from 1. */
+    public HostPort healthAddress(DatabaseServer server, int number) {
+        return new HostPort(server.address().host(), HEALTH_PORT + number);
     }
 
     /** The address of an agent's metrics. Not for Elasticsearch. */
@@ -149,7 +154,7 @@ public final class TestAgents {
                         masterAddresses(),
                         server.address().host(),
                         METRICS_PORT + number,
-                        new HostPort(server.address().host(), HEALTH_PORT + number),
+                        healthAddress(server, number),
                         spec.profile(),
                         engine.label(),
                         server.socket().toAbsolutePath(),
