@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [consul] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -203,6 +203,26 @@ install_mysql() {
     fail "$prefix/bin/mysqld does not report that it is MySQL 8.0.27 or newer. Run it with --version to see why."
 }
 
+# conda_install PREFIX PACKAGE...: a conda environment contains its own path, so it cannot be built elsewhere and then moved.
+conda_install() {
+  rm -rf "$1"
+  micromamba create --quiet --yes --prefix "$1" --override-channels --channel conda-forge "${@:2}" >/dev/null || {
+    rm -rf "$1"
+    return 1
+  }
+}
+
+install_consul() {
+  if [ -x "$servers_dir/consul/bin/consul" ] || on_path consul >/dev/null; then
+    return
+  elif command -v micromamba >/dev/null; then
+    say "Consul: installing it from conda-forge into $servers_dir/consul"
+    conda_install "$servers_dir/consul" consul || fail "micromamba could not install Consul. Check the network, or put consul on the PATH."
+  else
+    say "Consul: not installed, so its test will be skipped. Install micromamba and run this script again, or put consul on the PATH."
+  fi
+}
+
 # Debian has neither series.
 install_mysql_8() {
   local version series variable check prefix
@@ -215,13 +235,8 @@ install_mysql_8() {
       continue
     fi
     say "MySQL $series: installing $version from conda-forge into $prefix"
-    # A conda environment contains its own path, so it cannot be built elsewhere and then moved.
-    rm -rf "$prefix"
-    if ! micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge \
-      "mysql-server=$version" "mysql-client=$version" >/dev/null; then
-      rm -rf "$prefix"
+    conda_install "$prefix" "mysql-server=$version" "mysql-client=$version" ||
       fail "micromamba could not install MySQL $version. Check the network, or set $variable to an installed mysqld."
-    fi
     present "$check" "$variable" "MySQL $series" "$prefix/bin/mysqld" ||
       fail "$prefix/bin/mysqld does not report that it is MySQL $series. Run it with --version to see why."
   done
@@ -441,11 +456,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy prometheus browser systemd clients node
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy consul prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
+    mysql | mysql-8 | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | consul | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, consul, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do

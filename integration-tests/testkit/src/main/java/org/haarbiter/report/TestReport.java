@@ -71,7 +71,7 @@ public final class TestReport {
         IPV6("IPv6"),
         PYTHON("python3"),
         SYSTEMD_ANALYZE("systemd-analyze"),
-        /** Installs MySQL 8.0 and 8.4. */
+        /** Installs MySQL 8.0, MySQL 8.4 and Consul. */
         MICROMAMBA("micromamba"),
         /** A race inside a server, which a test can provoke but not force. Only the test can tell whether it occurred. */
         SERVER_RACE("a race in the server");

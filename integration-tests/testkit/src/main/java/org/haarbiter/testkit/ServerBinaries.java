@@ -179,6 +179,13 @@ public final class ServerBinaries {
         return find("bind", "HA_NAMED", "named", "-v", 9, 0, false, null);
     }
 
+    /** Consul, from the install directory or the PATH; empty if it is not installed. */
+    public static Optional<Path> consul() {
+        List<Path> candidates = candidates("consul");
+        candidates.add(0, directory().resolve("consul/bin/consul"));
+        return candidates.stream().filter(Files::isExecutable).findFirst();
+    }
+
     /** HAProxy 2.4 or newer. */
     public static Program haproxy() {
         return find("haproxy", "HA_HAPROXY", "haproxy", "-v", 2, 4, false, null);

@@ -25,6 +25,7 @@ import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DnsQuery;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.ServerBinaries;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.CommandOutput;
@@ -33,6 +34,7 @@ import org.haarbiter.testkit.cluster.Fault;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -70,6 +72,36 @@ class IntegrationsIT {
         haproxy = RESOURCES.add(new HaproxyFixture(cluster));
         prometheus = RESOURCES.add(new PrometheusFixture(cluster));
         prometheus.start();
+        // Both return the first primary before the failover, so that the tests after it show a change.
+        RESOURCES.add(GuideResolvers.startResolver(cluster));
+        awaitPrimaryAt(GuideResolvers.resolverAddress(cluster), cluster.dns().writeName());
+        if (ServerBinaries.consul().isPresent()) {
+            RESOURCES.add(GuideResolvers.startConsul(cluster, ServerBinaries.consul().orElseThrow()));
+            awaitPrimaryAt(GuideResolvers.CONSUL, "primary.orders.service.consul");
+        }
+    }
+
+    private static void awaitPrimaryAt(HostPort resolver, String name) {
+        String primary = cluster.awaitSteady(TIMEOUT).address().host();
+        await(name + " to resolve to " + primary, () -> DnsQuery.query(resolver, name, "A").equals(List.of(primary)));
+    }
+
+    @Test
+    @Order(5)
+    void delegatedZoneFollowsTheFailover() {
+        awaitPrimaryAt(GuideResolvers.resolverAddress(cluster), cluster.dns().writeName());
+    }
+
+    @Test
+    @Order(5)
+    void consulFollowsTheFailover() {
+        Assumptions.assumeTrue(ServerBinaries.consul().isPresent(), "needs micromamba, to install Consul");
+        awaitPrimaryAt(GuideResolvers.CONSUL, "primary.orders.service.consul");
+        String primary = cluster.awaitSteady(TIMEOUT).address().host();
+        await("the replica tag to resolve to replicas only", () -> {
+            List<String> replicas = DnsQuery.query(GuideResolvers.CONSUL, "replica.orders.service.consul", "A");
+            return !replicas.isEmpty() && !replicas.contains(primary);
+        });
     }
 
     @Test
