@@ -8,6 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileAttribute;
+import java.util.Set;
 
 /** File operations that survive a host crash and never write through a file or link planted by another user. */
 public final class DurableFiles {
@@ -33,15 +35,15 @@ public final class DurableFiles {
      *
      * @throws java.nio.file.FileAlreadyExistsException if another process creates the file concurrently
      */
-    public static FileChannel recreate(Path file) throws IOException {
+    public static FileChannel recreate(Path file, FileAttribute<?>... attributes) throws IOException {
         Files.deleteIfExists(file);
-        return FileChannel.open(file, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
+        return FileChannel.open(file, Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE), attributes);
     }
 
     /** Atomically replaces a small file, so that a crash leaves either the old or the new text. */
-    public static void replace(Path file, String text) throws IOException {
+    public static void replace(Path file, String text, FileAttribute<?>... attributes) throws IOException {
         Path temp = file.resolveSibling(file.getFileName() + ".new");
-        try (FileChannel channel = recreate(temp)) {
+        try (FileChannel channel = recreate(temp, attributes)) {
             ByteBuffer bytes = ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8));
             while (bytes.hasRemaining()) {
                 channel.write(bytes);

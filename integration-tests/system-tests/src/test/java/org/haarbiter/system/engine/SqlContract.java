@@ -29,6 +29,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.daemon.AgentLoop;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -103,9 +104,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2),
                 new RebuildSettings(
                         workDir.resolve("agent-of-" + server.name()),
-                        server.toolsDir(),
+                        server.toolsDir(), new ServerCommands(
                         server.stopCommand(),
-                        startCommand,
+                        startCommand, null),
                         BACKUP_PORT,
                         agentTls),
                 manageEvents);

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.client;
 
 import java.nio.file.Path;
 import org.haarbiter.agent.engine.EngineContext;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
@@ -56,18 +57,10 @@ public record MysqlSettings(
     }
 
     private static RebuildSettings rebuild(SettingsSection section, Path stateDirectory, @Nullable TlsSettings tls) {
-        String stopCommand = section.has("stop-command") ? section.string("stop-command") : null;
-        String startCommand = section.has("start-command") ? section.string("start-command") : null;
-        section.check(
-                stopCommand == null || startCommand != null,
-                "stop-command",
-                String.valueOf(stopCommand),
-                "must be given together with start-command: a server that is stopped must be started again");
         return new RebuildSettings(
                 stateDirectory,
                 section.has("tools-directory") ? section.path("tools-directory") : null,
-                stopCommand,
-                startCommand,
+                ServerCommands.read(section),
                 section.intAt("backup-port", 0, 1, 65_535),
                 tls);
     }

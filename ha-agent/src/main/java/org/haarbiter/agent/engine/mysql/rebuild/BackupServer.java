@@ -21,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -244,10 +245,10 @@ public final class BackupServer implements AutoCloseable {
                     LockSupport.parkNanos(stream.available() > 0 ? 0 : IDLE_POLL_NANOS);
                 }
             }
-            int exitCode = ExternalTools.await(process, "mariadb-backup", System.nanoTime() + COMMAND_TIMEOUT_NANOS);
+            int exitCode = ServerCommands.await(process, "mariadb-backup", System.nanoTime() + COMMAND_TIMEOUT_NANOS);
             if (exitCode != 0) {
                 throw new EngineException(
-                        "mariadb-backup exited with code " + exitCode + ": " + ExternalTools.tail(errorLog));
+                        "mariadb-backup exited with code " + exitCode + ": " + ServerCommands.tail(errorLog));
             }
             transfer.send(BackupConnection.COMPLETE, chunk, 0);
         } finally {

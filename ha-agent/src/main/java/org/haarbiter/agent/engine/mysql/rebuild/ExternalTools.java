@@ -1,15 +1,14 @@
 package org.haarbiter.agent.engine.mysql.rebuild;
 
 import java.io.IOException;
-import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.TimeUnit;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 public final class ExternalTools {
     private static final List<String> NICE = List.of("nice", "-n", "39");
     private static final long VERSION_TIMEOUT_NANOS = 10_000_000_000L;
-    private static final int TAIL_BYTES = 600;
 
     private final @Nullable Path directory;
     private final SqlDialect dialect;
@@ -77,7 +75,7 @@ public final class ExternalTools {
                     .redirectErrorStream(true)
                     .redirectOutput(output.toFile())
                     .start();
-            await(process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
+            ServerCommands.await(process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
             return Files.readString(output, StandardCharsets.ISO_8859_1).strip();
         } catch (IOException e) {
             return String.valueOf(e.getMessage());
@@ -109,10 +107,10 @@ public final class ExternalTools {
                     .redirectOutput(ProcessBuilder.Redirect.appendTo(output.toFile()))
                     .redirectError(errorLog.toFile())
                     .start();
-            int exitCode = await(process, operation + ": " + name, deadlineNanos);
+            int exitCode = ServerCommands.await(process, operation + ": " + name, deadlineNanos);
             if (exitCode != 0) {
                 throw new EngineException(
-                        operation + ": " + name + " exited with code " + exitCode + ": " + tail(errorLog));
+                        operation + ": " + name + " exited with code " + exitCode + ": " + ServerCommands.tail(errorLog));
             }
         } catch (IOException e) {
             throw new EngineException(operation + ": " + name + ": " + e.getMessage(), e);
@@ -121,64 +119,11 @@ public final class ExternalTools {
         }
     }
 
-    /**
-     * Runs a configured command in the shell, at the agent's priority. Messages omit the command, because it may
-     * contain a password.
-     *
-     * @param operation identifies the command in messages
-     * @throws EngineException as {@link #run}
-     */
-    static void runShell(String operation, String command, long deadlineNanos) throws EngineException {
-        Path output = createTempFile("command");
-        try {
-            Process process = new ProcessBuilder("/bin/sh", "-c", command)
-                    .redirectInput(
-                            ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()))
-                    .redirectErrorStream(true)
-                    .redirectOutput(output.toFile())
-                    .start();
-            int exitCode = await(process, operation, deadlineNanos);
-            if (exitCode != 0) {
-                throw new EngineException(operation + " exited with code " + exitCode + ": " + tail(output));
-            }
-        } catch (IOException e) {
-            throw new EngineException(operation + ": " + e.getMessage(), e);
-        } finally {
-            deleteQuietly(output);
-        }
-    }
-
-    /** Waits for the process and returns its exit code. On timeout, kills it and throws. */
-    static int await(Process process, String description, long deadlineNanos) throws EngineException {
-        try {
-            if (process.waitFor(Math.max(0, deadlineNanos - System.nanoTime()), TimeUnit.NANOSECONDS)) {
-                return process.exitValue();
-            }
-            process.destroyForcibly();
-            throw new EngineException(description + " timed out");
-        } catch (InterruptedException e) {
-            process.destroyForcibly();
-            Thread.currentThread().interrupt();
-            throw new EngineException(description + ": the agent is being stopped", e);
-        }
-    }
-
     static Path createTempFile(String purpose) throws EngineException {
         try {
             return Files.createTempFile("ha-agent-" + purpose + "-", ".txt");
         } catch (IOException e) {
             throw new EngineException("cannot create a temporary file: " + e.getMessage(), e);
-        }
-    }
-
-    /** The end of a program's output file, on one line. */
-    static String tail(Path file) throws IOException {
-        try (RandomAccessFile input = new RandomAccessFile(file.toFile(), "r")) {
-            long from = Math.max(0, input.length() - TAIL_BYTES);
-            byte[] tail = new byte[(int) (input.length() - from)];
-            input.seek(from);
-            input.readFully(tail);
-            return new String(tail, StandardCharsets.UTF_8).strip().replaceAll("\\s*\\n\\s*", "; ");
         }
     }
 

@@ -17,6 +17,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
@@ -93,8 +94,8 @@ public final class MariadbBackupRestore {
     }
 
     private void restore() throws EngineException {
-        String stopCommand = settings.rebuild().stopCommand();
-        String startCommand = settings.rebuild().startCommand();
+        String stopCommand = settings.rebuild().commands().stopCommand();
+        String startCommand = settings.rebuild().commands().startCommand();
         if (stopCommand == null || startCommand == null || settings.rebuild().backupPort() == 0) {
             throw new EngineException(operation + ": the agent's settings lack "
                     + (settings.rebuild().backupPort() == 0
@@ -141,7 +142,7 @@ public final class MariadbBackupRestore {
             progress.onProgress("RESTART", header.bytes, header.bytes);
             stopServer(stopCommand);
             directory.replace();
-            ExternalTools.runShell(operation + ": server.start-command", startCommand, deadline);
+            ServerCommands.run(operation + ": server.start-command", startCommand, "", deadline);
             finish(header.binlogState, position, directory.oldData());
         } catch (IOException e) {
             throw failure(String.valueOf(e), e);
@@ -235,13 +236,13 @@ public final class MariadbBackupRestore {
                     throw new IOException("the backup timed out", e);
                 }
                 if (!extractor.isAlive() && extractor.exitValue() != 0) {
-                    throw new IOException("mbstream exited: " + ExternalTools.tail(errorLog), e);
+                    throw new IOException("mbstream exited: " + ServerCommands.tail(errorLog), e);
                 }
                 throw e;
             }
-            int exitCode = ExternalTools.await(extractor, operation + ": mbstream", deadline);
+            int exitCode = ServerCommands.await(extractor, operation + ": mbstream", deadline);
             if (exitCode != 0) {
-                throw new IOException("mbstream exited with code " + exitCode + ": " + ExternalTools.tail(errorLog));
+                throw new IOException("mbstream exited with code " + exitCode + ": " + ServerCommands.tail(errorLog));
             }
         } finally {
             extractor.destroyForcibly();
@@ -338,7 +339,7 @@ public final class MariadbBackupRestore {
             return;
         }
         LOG.warn("{}: stopping the server", operation);
-        ExternalTools.runShell(operation + ": server.stop-command", command, deadline);
+        ServerCommands.run(operation + ": server.stop-command", command, "", deadline);
         long stopDeadline = Math.min(deadline, System.nanoTime() + STOP_TIMEOUT_NANOS);
         while (local.isRunning()) {
             if (System.nanoTime() - stopDeadline >= 0) {

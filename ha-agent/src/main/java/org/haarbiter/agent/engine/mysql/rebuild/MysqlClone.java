@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ProgressListener;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.engine.mysql.checks.SemiSyncPlugins;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
@@ -385,11 +386,11 @@ public final class MysqlClone {
     }
 
     private void startServer() throws EngineException {
-        String command = settings.rebuild().startCommand();
+        String command = settings.rebuild().commands().startCommand();
         if (command == null) {
             LOG.warn("{}: no supervisor has restarted the server, and server.start-command is not set", operation);
         } else {
-            ExternalTools.runShell(operation + ": server.start-command", command, deadline);
+            ServerCommands.run(operation + ": server.start-command", command, "", deadline);
         }
     }
 

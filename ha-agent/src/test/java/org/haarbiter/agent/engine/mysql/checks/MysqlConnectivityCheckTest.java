@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import javax.crypto.Cipher;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -88,7 +89,7 @@ class MysqlConnectivityCheckTest {
                 new Credentials("repl", PASSWORD),
                 tls,
                 new ServerTimeouts(1_000, 1_000, 1_000, 100),
-                new RebuildSettings(directory, null, null, null, 0, null),
+                new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
                 false);
         return new MysqlConnectivityCheck(
                         settings, source.address(), mariadb, System.nanoTime() + TimeUnit.SECONDS.toNanos(10))

@@ -22,6 +22,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
@@ -180,7 +181,7 @@ class BackupConnectionTest {
                 new Credentials("repl", "secret"),
                 ReplicationTls.NONE,
                 new ServerTimeouts(1_000, 1_000, 1_000, 100),
-                new RebuildSettings(directory, null, null, null, address.port(), null),
+                new RebuildSettings(directory, null, ServerCommands.NONE, address.port(), null),
                 false);
         List<Socket> idleClients = new ArrayList<>();
         try (MariadbEngine engine = new MariadbEngine(settings)) {
