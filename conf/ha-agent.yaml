@@ -21,7 +21,7 @@ timing: {profile: normal}           # the same as the masters'
 #   level: info                     # error | warning | info | debug
 #   format: text                    # text | json (one object per line)
 
-engine: mysql                       # mysql (8.4 or newer) | mariadb (10.11 or newer)
+engine: mysql                       # mysql (8.0.27 or newer) | mariadb (10.11 or newer)
 server:
   socket: /run/mysqld/mysqld.sock   # may belong to systemd (mariadb.socket) or to a proxy
   data-directory: /var/lib/mysql    # the agent tests the disk by writing a small file there each second
@@ -36,6 +36,10 @@ server:
   # stop-command: systemctl stop mariadb
   # start-command: systemctl start mariadb
   # manage-events: true             # enable scheduled events on a new primary; see docs/reference/server-changes.md
+  # external-channel:               # a channel from another cluster that moves with the primary; docs/how-to/external-channel.md
+  #   name: billing
+  #   source: "billing.db.example.com:3306"
+  #   credentials-file: /etc/ha-arbiter/replication-credentials.yaml
   # backup-port: 7404               # MariaDB: the port on the host of 'address' where this agent serves backups; the same
   #                                 # in the whole group
 

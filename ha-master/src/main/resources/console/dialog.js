@@ -207,6 +207,7 @@ function confirmation(form, title) {
     <dl class="plan">
       ${preview?.message ? html`<dt>${preview.accepted ? 'Expected result' : 'Cannot run'}</dt><dd class=${preview.accepted ? '' : 'state degraded'}>${preview.message}</dd>` : nothing}
       ${plan?.accepted && !form.lossAcceptedAt && (!values.to || plan.to === values.to) ? html`<dt>Data loss</dt><dd>${plan.loss}</dd>
+        ${plan.warnings.map(warning => html`<dt>Warning</dt><dd class="state degraded">${warning}</dd>`)}
         <dt>Without writes</dt><dd>${plan.outage.expectedMillis == null ? plan.outage.description : `about ${duration(plan.outage.expectedMillis)}, based on earlier switches`}</dd>` : nothing}</dl>
     ${spec.plan ? candidates(form) : nothing}
     ${Object.entries(spec.fields ?? {}).map(([name, field]) => input(form, name, field))}

@@ -7,6 +7,7 @@ import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerFacts;
 import org.haarbiter.common.model.ServerState;
@@ -205,5 +206,13 @@ public record Observation(
                 fullResponse,
                 dropsUnappliedOnRestart,
                 ageNanos);
+    }
+
+    /** The observation of a server that is too old to be managed. The reason, one sentence, is its only problem. */
+    public static Observation ofUnsupportedVersion(ServerStatus server, String reason) {
+        Problem blocker = Problem.critical(ProblemCode.SERVER_MODE_UNSUPPORTED, reason, "");
+        return new Observation(server, ReplicationStatus.UNKNOWN, AckStatus.UNKNOWN, false, List.of())
+                .withEligibility(Eligibility.UNKNOWN.withBlockers(List.of(blocker)))
+                .withFullResponse(true);
     }
 }

@@ -57,6 +57,7 @@ final class PlanCommand extends ArbiterCommand {
         if (plan.accepted()) {
             out().println("  Data loss: " + plan.loss());
             out().println("  Outage:    " + plan.outage().description());
+            plan.warnings().forEach(warning -> out().println("  Warning:   " + printer.problem(warning)));
             for (PlanView.DnsChange name : plan.dnsChanges()) {
                 out().println("  DNS:       " + name.name() + ": " + addresses(name.before()) + " -> "
                         + addresses(name.after()));

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param message the arbiter's response to the command, if it were issued
  * @param candidates all other members, best first
  * @param loss a description of the data that would be lost
+ * @param warnings the consequences of the switch that need an operator, each with its remedy
  * @param dnsChanges the DNS names that would resolve differently afterwards
  * @param outage the expected write outage
  * @param timestampMillis when the plan was made
@@ -30,12 +31,14 @@ public record PlanView(
         String message,
         List<Candidate> candidates,
         String loss,
+        List<String> warnings,
         List<DnsChange> dnsChanges,
         Outage outage,
         long timestampMillis) {
     /** Copies the lists. */
     public PlanView {
         candidates = List.copyOf(candidates);
+        warnings = List.copyOf(warnings);
         dnsChanges = List.copyOf(dnsChanges);
     }
 

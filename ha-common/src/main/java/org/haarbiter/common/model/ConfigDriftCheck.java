@@ -144,6 +144,11 @@ final class ConfigDriftCheck {
                                 name,
                                 "The time zone tables are empty, unlike those of " + primary + ".",
                                 "On the primary, run: mysql_tzinfo_to_sql /usr/share/zoneinfo | mysql mysql");
+            case ConfigSnapshot.EXTERNAL_CHANNEL ->
+                Problem.warning(
+                        ProblemCode.CONFIGURATION_DRIFT,
+                        comparison + " A switch would change what the group receives from another cluster.",
+                        "Use the same value in the settings of all agents of the group.");
             case ConfigSnapshot.UNCLONED_TABLES -> null; // Does not affect clients.
             case ConfigSnapshot.TABLES ->
                 schemaDrift(Severity.WARNING, "tables", "SHOW TABLES", subtract(primaryValue, replicaValue), primary);

@@ -66,6 +66,9 @@ public record ConfigSnapshot(String kind, SortedMap<String, String> accounts, So
     /** The tables whose rows a clone of this server would omit, in human-readable form; absent if there are none. */
     public static final String UNCLONED_TABLES = "uncloned-tables";
 
+    /** The name and source of the channel that the agent runs on a primary; {@code none} without one. */
+    public static final String EXTERNAL_CHANNEL = "server.external-channel";
+
     /**
      * MySQL and MariaDB: each database with InnoDB tables, as {@link #formatList} writes them. An item has the database's name, the number
      * of its tables and a digest of their names. Absent while the tables change.

@@ -7,6 +7,7 @@ import java.util.function.Function;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.commands.SwitchPlan;
@@ -69,6 +70,7 @@ final class PlanViewBuilder {
                 plan.message(),
                 candidates,
                 plan.accepted() ? describeDataLoss(group, plan) : "",
+                plan.warnings().stream().map(Problem::text).toList(),
                 after == null ? List.of() : dnsChanges(desiredRecords.apply(group), desiredRecords.apply(after)),
                 new PlanView.Outage(
                         median,

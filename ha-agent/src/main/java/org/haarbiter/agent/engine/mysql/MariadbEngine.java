@@ -293,7 +293,7 @@ public final class MariadbEngine extends SqlEngine {
     // Commands.
 
     @Override
-    public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+    void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         ServerProcess target = fences.fenceTarget();
         if (target == null) {
             return;
@@ -379,7 +379,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    public @Nullable Observation seal(Duration timeout) throws EngineException {
+    @Nullable
+    Observation sealGroupChannel(Duration timeout) throws EngineException {
         String operation = "stopping the receiver thread";
         rebuilds.requireDataAllowingLogReset(operation);
         long deadline = System.nanoTime() + timeout.toNanos();
@@ -662,7 +663,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    public void finishPromotion(Duration timeout) throws EngineException {
+    void removeOldSource(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
@@ -677,7 +678,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    public void follow(FollowRequest request, Duration timeout) throws EngineException {
+    void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);

@@ -267,7 +267,7 @@ public final class MysqlEngine extends SqlEngine {
     // Commands.
 
     @Override
-    public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+    void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException {
         ServerProcess target = fences.fenceTarget();
         if (target == null) {
             return;
@@ -302,7 +302,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public @Nullable Observation seal(Duration timeout) throws EngineException {
+    @Nullable
+    Observation sealGroupChannel(Duration timeout) throws EngineException {
         rebuilds.requireDataAllowingLogReset("stopping the receiver thread");
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerProcess server = local.process();
@@ -511,7 +512,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public void finishPromotion(Duration timeout) throws EngineException {
+    void removeOldSource(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "removing the old source";
         ReplicaStatus status = observer.queryReplication(operation, deadline);
@@ -589,7 +590,7 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    public void follow(FollowRequest request, Duration timeout) throws EngineException {
+    void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);

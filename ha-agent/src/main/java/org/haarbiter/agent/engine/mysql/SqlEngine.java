@@ -10,6 +10,8 @@ import org.haarbiter.agent.engine.EngineCapabilities;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.ExitListener;
+import org.haarbiter.agent.engine.FollowRequest;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -25,6 +27,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
+import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
@@ -37,6 +40,8 @@ import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The common part of the MySQL and MariaDB engines. It wires the components that probe, fence, check and rebuild the server, and
@@ -52,7 +57,14 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
      */
     static final String NEW_BINARY_LOG = "FLUSH NO_WRITE_TO_BINLOG BINARY LOGS";
 
+    private static final Logger LOG = LoggerFactory.getLogger(SqlEngine.class);
+
     private static final long KILL_QUERY_TIMEOUT_NANOS = 100_000_000;
+
+    /** How long the external channel may delay a fence: long enough to send the statement that stops it. */
+    private static final long CHANNEL_STOP_SEND_NANOS = 2_000_000;
+
+    private static final long CHANNEL_STOP_WAIT_NANOS = 100_000_000;
 
     final LocalServer local;
     final CommandRunner commands;
@@ -66,6 +78,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     private final SqlProbe serverProbe;
     private final BlockedWriteResolver writeResolver;
     private final UnmanagedChannels unmanagedChannels;
+    private final ExternalChannel externalChannel;
     private final SourceChecker sourceChecker;
     private final SqlHousekeeper housekeeper;
 
@@ -78,6 +91,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         this.evictor = new ReaderEvictor(local, commands, fences, writeResolver);
         this.stallResolver = new StallResolver(local, writeResolver, driftDetector);
         this.unmanagedChannels = new UnmanagedChannels(channelDialect, settings);
+        this.externalChannel = new ExternalChannel(channelDialect, settings);
         this.rebuilds = new RebuildCoordinator(local, commands, unmanagedChannels);
         this.sourceChecker = new SourceChecker(local);
         SecondaryDiskMonitor diskMonitor = new SecondaryDiskMonitor(
@@ -92,6 +106,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 configChecker,
                 sourceChecker,
                 unmanagedChannels,
+                externalChannel,
                 diskMonitor);
         this.housekeeper = new SqlHousekeeper(
                 local,
@@ -146,6 +161,18 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     /** Implements {@link #promote}, which has already recorded that the server may be writable. */
     abstract void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException;
+
+    /** Implements {@link #fence}, except for the external channel. */
+    abstract void fenceClients(Duration timeout, GracePeriod gracePeriod) throws EngineException;
+
+    /** Implements {@link #seal}, except for the external channel. */
+    abstract @Nullable Observation sealGroupChannel(Duration timeout) throws EngineException;
+
+    /** Implements {@link #follow} on a server without the external channel. */
+    abstract void replicateFrom(FollowRequest request, Duration timeout) throws EngineException;
+
+    /** Implements {@link #finishPromotion}, except for the external channel. */
+    abstract void removeOldSource(Duration timeout) throws EngineException;
 
     /** Closes the resources of the specific engine. */
     void onClose() {}
@@ -204,7 +231,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         Observation previous = local.monitor().last();
         Observation observation = local.monitor().observe(System.nanoTime() + timeout.toNanos());
         housekeeper.setResponsive(
-                observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING);
+                (observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING)
+                        && serverProbe.isVersionSupported());
         rebuilds.detectLogReset(previous, observation);
         return rebuilds.withRebuildProblem(observation);
     }
@@ -234,6 +262,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         rebuilds.requireCompleteData("enabling writes");
         trackWritability(() -> {
             enableWrites(request, leaseValid, timeout);
+            externalChannel.resume();
             stallResolver.onPromoted();
             stallResolver.onRequiredAcksSet();
             scheduleChannelRestart();
@@ -242,10 +271,93 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
+    public final void finishPromotion(Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        removeOldSource(timeout);
+        if (externalChannel.isConfigured()) {
+            // The channel starts once the old source is known to be gone.
+            observer.queryReplication("starting the external channel", deadline);
+            housekeeper.wakeUp();
+        }
+    }
+
+    @Override
+    public final void reconcileExternalChannel(ServerProcess server, long deadlineNanos) throws MysqlException {
+        if (local.isAdopted()) {
+            externalChannel.reconcile(server, observer.hasSource(), deadlineNanos);
+        } else {
+            // A released replica may be the primary when its group is adopted again, which needs no promotion.
+            externalChannel.resume();
+        }
+    }
+
+    @Override
+    public final void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
+        // First, while the replicas can still acknowledge the applier's last commits.
+        boolean stopped = trySuspendExternalChannel(CHANNEL_STOP_SEND_NANOS);
+        fenceClients(timeout, gracePeriod);
+        if (!stopped && !trySuspendExternalChannel(CHANNEL_STOP_WAIT_NANOS)) {
+            LOG.warn("clients are fenced, but the external channel has not stopped yet");
+            housekeeper.wakeUp();
+        }
+    }
+
+    private boolean trySuspendExternalChannel(long timeoutNanos) {
+        ServerProcess server = local.monitor().server();
+        try {
+            if (server != null && server.exitReason() == null) {
+                externalChannel.suspend(server, System.nanoTime() + timeoutNanos);
+            }
+            return true;
+        } catch (MysqlException e) {
+            LOG.debug("stopping the external channel", e);
+            return false;
+        }
+    }
+
+    @Override
+    public final @Nullable Observation seal(Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        // First, because it resolves commits that wait for an ack, which also keep the external channel from stopping.
+        Observation sealed = sealGroupChannel(timeout);
+        // A position that was read while the channel existed is not final.
+        return removeExternalChannel(deadline) ? null : sealed;
+    }
+
+    @Override
+    public final void follow(FollowRequest request, Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        removeExternalChannel(deadline);
+        replicateFrom(request, Duration.ofNanos(deadline - System.nanoTime()));
+    }
+
+    private boolean removeExternalChannel(long deadline) throws EngineException {
+        try {
+            return externalChannel.isConfigured() && externalChannel.remove(local.process(), deadline);
+        } catch (MysqlException e) {
+            throw commands.failure("removing the external channel", e);
+        }
+    }
+
+    @Override
     public final @Nullable Observation drain(Duration timeout) throws EngineException {
         rebuilds.requireCompleteData("draining writes");
-        // A failed drain enables writes again.
-        return trackWritability(() -> drainWrites(System.nanoTime() + timeout.toNanos()));
+        long deadline = System.nanoTime() + timeout.toNanos();
+        boolean drained = false;
+        try {
+            // First, so that the position is final and clients do not wait for the stop.
+            externalChannel.suspend(local.process(), deadline);
+            // A failed drain enables writes again.
+            Observation observation = trackWritability(() -> drainWrites(deadline));
+            drained = true;
+            return observation;
+        } catch (MysqlException e) {
+            throw commands.failure("stopping the external channel for a switchover", e);
+        } finally {
+            if (!drained) {
+                externalChannel.resume();
+            }
+        }
     }
 
     /**
@@ -378,6 +490,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         housekeeper.disconnect();
         fences.close();
         unmanagedChannels.close();
+        externalChannel.close();
         serverProbe.disconnect();
         local.connectionReset().close();
         housekeeper.awaitStop();

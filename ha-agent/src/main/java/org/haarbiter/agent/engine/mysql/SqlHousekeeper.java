@@ -43,6 +43,9 @@ final class SqlHousekeeper {
          */
         default void warmLoginCache(long deadlineNanos) {}
 
+        /** Starts or deletes the channel that moves with the primary. Called every few seconds. */
+        void reconcileExternalChannel(ServerProcess server, long deadlineNanos) throws MysqlException;
+
         /** Queries metadata that seldom changes. Called every few seconds. */
         void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
                 throws MysqlException;
@@ -150,6 +153,9 @@ final class SqlHousekeeper {
     private void refreshServerState(ServerProcess server) throws MysqlException {
         long deadline = System.nanoTime() + ConfigChecker.SLOW_CHECK_TIMEOUT_NANOS;
         try {
+            if (!rebuilds.isRebuilding()) {
+                tasks.reconcileExternalChannel(server, deadline);
+            }
             tasks.refreshMetadata(checkConnection, server, deadline);
             if (!rebuilds.isRebuilding()) {
                 unmanagedChannels.probe(server, local.isAdopted(), deadline);

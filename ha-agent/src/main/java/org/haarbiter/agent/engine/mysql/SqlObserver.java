@@ -18,6 +18,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.ReconnectingMysqlConnection;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.replication.ApplierErrorTracker;
+import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
 import org.haarbiter.agent.engine.mysql.replication.LagEstimator;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
@@ -55,6 +56,7 @@ final class SqlObserver implements AutoCloseable {
     private final ConfigChecker configChecker;
     private final SourceChecker sourceChecker;
     private final UnmanagedChannels unmanagedChannels;
+    private final ExternalChannel externalChannel;
     private final DiskCanary canary;
     private final SecondaryDiskMonitor diskMonitor;
     private final ReconnectingMysqlConnection statusConnection;
@@ -80,6 +82,7 @@ final class SqlObserver implements AutoCloseable {
             ConfigChecker configChecker,
             SourceChecker sourceChecker,
             UnmanagedChannels unmanagedChannels,
+            ExternalChannel externalChannel,
             SecondaryDiskMonitor diskMonitor) {
         MysqlSettings settings = local.settings();
         this.local = local;
@@ -91,6 +94,7 @@ final class SqlObserver implements AutoCloseable {
         this.configChecker = configChecker;
         this.sourceChecker = sourceChecker;
         this.unmanagedChannels = unmanagedChannels;
+        this.externalChannel = externalChannel;
         this.diskMonitor = diskMonitor;
         this.statusConnection = new ReconnectingMysqlConnection(settings);
         this.replicaReader = new ReplicaConnectionReader(local.dialect());
@@ -171,6 +175,10 @@ final class SqlObserver implements AutoCloseable {
         ProblemCollector.addIfAny(problems, server.killProblem());
         ProblemCollector.addIfAny(problems, queries.backupProblem());
         problems.addAll(unmanagedChannels.problems());
+        ProblemCollector.addIfAny(problems, externalChannel.problem());
+        if (probe.writable() && !hasSource()) {
+            unmanagedChannels.current().forEach(channel -> problems.add(UnmanagedChannels.leftBehindProblem(channel)));
+        }
         if (status != null && status.receiverErrno() != 0) {
             // Strip the attempt counter, which would change the message every second.
             problems.add(Problem.warning(

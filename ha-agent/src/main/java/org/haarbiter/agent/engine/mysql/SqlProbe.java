@@ -9,6 +9,7 @@ import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.probe.ProbeException;
@@ -18,6 +19,7 @@ import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.SqlProcessLocator;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,6 +30,9 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
 
     private static final long SCAN_INTERVAL_NANOS = 50_000_000;
     private static final long EXPECTED_STALL_MILLIS = 1_500;
+
+    /** The only query that a server of an unsupported version gets. */
+    private static final String MINIMAL_PROBE_SQL = "SELECT @@server_id, @@version, @@global.read_only";
 
     private final MysqlSettings settings;
     private final StatusQueries queries;
@@ -42,6 +47,9 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     private boolean identified;
 
     private boolean serverWasAbsent;
+
+    /** Why the server's version is not supported; null if it is, or before the first login. */
+    private @Nullable String versionRejection;
 
     /** True if the process started while this agent was watching, and has not accepted a connection of the probe yet. */
     private boolean starting;
@@ -72,6 +80,11 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     /** The server whose monitor drives this probe. */
     LocalServer localServer() {
         return local;
+    }
+
+    /** False if the server is too old to be checked or managed. Probe thread only. */
+    boolean isVersionSupported() {
+        return versionRejection == null;
     }
 
     @Override
@@ -222,10 +235,16 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
                         settings.socket() + " is served by version " + connection.serverVersion() + " (must be "
                                 + local.dialect().capabilities().name() + "): check the engine setting");
             }
+            versionRejection = local.dialect().versionRejection(connection.serverVersion());
         } catch (MysqlException e) {
             starting &= connection.serverVersion().isEmpty();
             if (e.kind() != MysqlException.Kind.REJECTED) {
                 throw greetingFailure(e);
+            }
+            String version = connection.serverVersion();
+            String tooOld = version.isEmpty() ? null : SqlDialect.ofVersion(version).versionRejection(version);
+            if (tooOld != null) {
+                throw ProbeException.loginRejected(ServerState.UNKNOWN, tooOld);
             }
             throw e.isTooManyConnections()
                     ? ProbeException.loginRejected(ServerState.REJECTING, e.connectionLimitMessage())
@@ -240,7 +259,7 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     @Override
     public void send() throws ProbeException {
         try {
-            Objects.requireNonNull(session).send(queries.probeSql());
+            Objects.requireNonNull(session).send(versionRejection == null ? queries.probeSql() : MINIMAL_PROBE_SQL);
         } catch (MysqlException e) {
             throw toProbeException(e);
         }
@@ -250,13 +269,24 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     public Observation read(long deadlineNanos) throws ProbeException {
         ProbeResult probe;
         try {
-            probe = queries.parseProbe(
-                    Objects.requireNonNull(session).await(deadlineNanos).get(0));
+            QueryResult rows = Objects.requireNonNull(session).await(deadlineNanos).get(0);
+            if (versionRejection != null) {
+                return unsupportedServer(rows, versionRejection);
+            }
+            probe = queries.parseProbe(rows);
         } catch (MysqlException e) {
             throw toProbeException(e);
         }
         monitor.recordWritable(probe.writable());
         return probeListener.onResponse(probe, deadlineNanos);
+    }
+
+    private Observation unsupportedServer(QueryResult rows, String reason) {
+        boolean writable = rows.text(0, 2).equals("0");
+        monitor.recordWritable(writable);
+        String instance = Objects.requireNonNull(monitor.server()).instance();
+        return Observation.ofUnsupportedVersion(
+                new ServerStatus(ServerState.RUNNING, "", instance, rows.text(0, 0), rows.text(0, 1), writable), reason);
     }
 
     private ProbeException toProbeException(MysqlException e) {

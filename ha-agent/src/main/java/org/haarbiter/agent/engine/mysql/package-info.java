@@ -1,4 +1,4 @@
-/** The engines for MySQL (8.4 and newer) and MariaDB (10.11 and newer). */
+/** The engines for MySQL (8.0.27 and newer) and MariaDB (10.11 and newer). */
 @NullMarked
 package org.haarbiter.agent.engine.mysql;
 

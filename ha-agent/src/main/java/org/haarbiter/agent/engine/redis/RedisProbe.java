@@ -27,6 +27,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.Severity;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -164,6 +165,10 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         }
     }
 
+    private static String versionRejection(String version) {
+        return "Redis " + version + " is not supported (must be 7.0 or newer).";
+    }
+
     private static ProbeException atConnectionLimit(String error) {
         return ProbeException.loginRejected(
                 ServerState.REJECTING, "even the agent cannot connect (" + error + "): raise maxclients");
@@ -175,6 +180,10 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         } catch (RedisException e) {
             if (e.kind() != RedisException.Kind.REJECTED) {
                 throw toProbeException(e);
+            }
+            // AUTH takes a user name since Redis 6, and the version cannot be queried without a login.
+            if (String.valueOf(e.getMessage()).contains("wrong number of arguments")) {
+                throw ProbeException.loginRejected(ServerState.UNKNOWN, versionRejection("5 or older"));
             }
             throw e.tooManyClients()
                     ? atConnectionLimit(String.valueOf(e.getMessage()))
@@ -287,6 +296,13 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
      */
     private Observation buildObservation(ServerInfo info, Object configReply, boolean onProbeThread) {
         RedisProcess server = Objects.requireNonNull(monitor.server());
+        String version = info.instance().version();
+        if (!ServerVersion.isAtLeast(version, 7, 0, 0)) {
+            return Observation.ofUnsupportedVersion(
+                    new ServerStatus(
+                            ServerState.RUNNING, "", server.instance(), settings.address().toString(), version, info.primary()),
+                    versionRejection(version));
+        }
         List<Problem> problems = new ArrayList<>();
         List<Problem> blockers = new ArrayList<>();
         if (info.instance().clustered()) {

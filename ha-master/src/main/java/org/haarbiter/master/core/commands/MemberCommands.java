@@ -261,11 +261,19 @@ final class MemberCommands {
                             : "it is " + snapshot.describe(command.member(), lastReport))
                     + " (its agent and its server must be running)");
         }
-        List<String> donors = GoalPlanner.donors(group, snapshot.reports()).stream()
+        List<String> donors = GoalPlanner.donorsFor(command.member(), group, snapshot.reports()).stream()
                 .map(Member::name)
                 .toList();
         String donor = command.donor() != null ? command.donor() : donors.isEmpty() ? null : donors.get(0);
         if (donor == null || !donors.contains(donor)) {
+            for (Member other : GoalPlanner.donors(group, snapshot.reports())) {
+                ReceivedReport otherReport = snapshot.reportOf(other.name());
+                if (otherReport != null && (donor == null || donor.equals(other.name()))) {
+                    return CommandOutcome.rejected(command.member() + " runs version " + lastReport.report().version()
+                            + " and cannot use the data files of " + other.name() + ", which runs "
+                            + otherReport.report().version() + " (install the donor's version first)");
+                }
+            }
             return CommandOutcome.rejected(
                     (donor == null ? "no member can" : donor + " cannot") + " be the donor (available donors: "
                             + (donors.isEmpty() ? "none" : String.join(", ", donors)) + ")");

@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -30,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param accepted whether the switch would start
  * @param message the response that the operator would get
  * @param candidates all other members, best first
+ * @param warnings the primary's problems that take effect with a switch
  * @param groupAfter the group after the switch, with the old primary as a replica if it is healthy; null if the switch
  *     would not start
  */
@@ -39,13 +42,15 @@ public record SwitchPlan(
         boolean accepted,
         String message,
         List<Candidate> candidates,
+        List<Problem> warnings,
         @Nullable Group groupAfter) {
 
     private static final String ACTOR = "plan";
 
-    /** Copies the candidates. */
+    /** Copies the lists. */
     public SwitchPlan {
         candidates = List.copyOf(candidates);
+        warnings = List.copyOf(warnings);
     }
 
     /**
@@ -106,7 +111,16 @@ public record SwitchPlan(
                 entry != null,
                 outcome.message(),
                 candidates,
+                warnings(snapshot.reportOf(group.primary())),
                 successor == null ? null : simulate(state, snapshot, switchover, successor));
+    }
+
+    private static List<Problem> warnings(@Nullable ReceivedReport primary) {
+        return primary == null
+                ? List.of()
+                : primary.report().problems().stream()
+                        .filter(problem -> problem.code() == ProblemCode.EXTERNAL_CHANNEL_ON_PRIMARY)
+                        .toList();
     }
 
     private static CommandOutcome validate(GroupSnapshot snapshot, boolean switchover, @Nullable String target) {

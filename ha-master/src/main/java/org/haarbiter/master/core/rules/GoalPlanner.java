@@ -11,6 +11,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PositionHistory;
@@ -353,11 +354,23 @@ public final class GoalPlanner {
         if (desired == null || member.status() != MembershipStatus.OUT_OF_SYNC) {
             return null;
         }
-        List<Member> donors = donors(group, reports);
+        List<Member> donors = donorsFor(member.name(), group, reports);
         return donors.stream()
                 .filter(donor -> donor.name().equals(desired))
                 .findFirst()
                 .orElse(donors.isEmpty() ? null : donors.get(0));
+    }
+
+    /** The {@link #donors} whose version allows a rebuild of this member. */
+    public static List<Member> donorsFor(String member, Group group, Map<String, ReceivedReport> reports) {
+        String version = versionOf(reports.get(member));
+        return donors(group, reports).stream()
+                .filter(donor -> ServerVersion.canRebuild(group.positionKind(), version, versionOf(reports.get(donor.name()))))
+                .toList();
+    }
+
+    private static String versionOf(@Nullable ReceivedReport lastReport) {
+        return lastReport == null ? "" : lastReport.report().version();
     }
 
     /** The possible donors. Healthy replicas come first, because a rebuild puts load on its donor; then the primary. */

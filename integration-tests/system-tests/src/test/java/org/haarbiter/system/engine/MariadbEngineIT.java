@@ -27,10 +27,12 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.MysqlEngine;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
@@ -46,6 +48,8 @@ import org.haarbiter.testkit.TestAccount;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("servers")
 @Order(2)
@@ -186,6 +190,28 @@ class MariadbEngineIT extends SqlContract {
     @Override
     List<String> makeSchemaReadOnly(SqlServer replica) throws SQLException {
         return List.of();
+    }
+
+    /** MariaDB can report any version, so it also stands in for old MySQL servers. */
+    @ParameterizedTest
+    @CsvSource({
+        "10.6.18-MariaDB, MariaDB 10.6.18 is not supported (must be 10.11 or newer).",
+        "8.0.26, MySQL 8.0.26 is not supported (must be 8.0.27 or newer)."
+    })
+    void oldServerIsRejectedFromFirstProbe(String version, String sentence) throws Exception {
+        SqlServer server = newServer(ServerSpec.of("old", new HostPort(addressPrefix() + 1, 24_316), 1, workDir)
+                .withSettings(List.of("version=" + version)));
+        resources.add(server);
+        server.start();
+        server.awaitReady(EngineNode.TIMEOUT);
+        MysqlSettings settings = settings(server, TestAccount.AGENT.password(), server.startCommand());
+        nodes.add(newNode(server, version.contains("MariaDB") ? engine(settings) : new MysqlEngine(settings)));
+
+        Observation observation = nodes.get(0).awaitState(ServerState.RUNNING);
+
+        assertThat(observation.eligibility().blockers())
+                .containsExactly(Problem.critical(ProblemCode.SERVER_MODE_UNSUPPORTED, sentence, ""));
+        assertThat(observation.problems()).isEmpty();
     }
 
     @Override

@@ -39,6 +39,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
+import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.RebuildSettings;
 import org.haarbiter.agent.engine.mysql.client.ReplicationTls;
@@ -73,6 +74,9 @@ abstract class SqlContract extends EngineContract<SqlServer> {
     /** The setting server.manage-events of the engines that are created from now on. */
     private boolean manageEvents;
 
+    /** The setting server.external-channel of the engines that are created from now on. */
+    private @Nullable ExternalChannelSettings externalChannel;
+
     abstract Engine engine(MysqlSettings settings);
 
     /** Creates a server without starting it. */
@@ -101,6 +105,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 "/etc/ha-arbiter/agent.yaml",
                 new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()),
                 replication,
+                externalChannel,
                 new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2),
                 new RebuildSettings(
                         workDir.resolve("agent-of-" + server.name()),
@@ -141,6 +146,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 defaults.credentialsFile(),
                 defaults.replication(),
                 defaults.replicationTls(),
+                null,
                 defaults.timeouts(),
                 defaults.rebuild(),
                 false));
@@ -817,6 +823,7 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 "GRANT ALL ON *.* TO 'shop'@'%'",
                 "CREATE USER 'deploy'@'localhost' IDENTIFIED BY 'secret-deploy'",
                 "CREATE TABLE app.old (id INT) ENGINE=MyISAM",
+                "CREATE TABLE app.`hot-1_2` (id INT) ENGINE=MEMORY",
                 "INSERT INTO app.old VALUES (1)",
                 "CREATE TABLE app.log (line LONGTEXT) ENGINE=InnoDB");
         for (int i = 0; i < 6; i++) {
@@ -855,6 +862,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 .anyMatch(matching(ProblemCode.TABLE_WITHOUT_PRIMARY_KEY, Severity.INFO, "app.log"))
                 .anyMatch(problem -> problem.code() == ProblemCode.REPLICATION_ACCOUNT_LIMITED)
                 .anyMatch(matching(ProblemCode.MYISAM_TABLE, Severity.INFO, "app.old"))
+                .anyMatch(matching(ProblemCode.MEMORY_TABLE, Severity.INFO, "app.hot-1_2 is"))
+                .noneMatch(matching(ProblemCode.MEMORY_TABLE, Severity.INFO, "app.old"))
                 .filteredOn(problem -> problem.code() == ProblemCode.SETTING_NOT_PERSISTED)
                 .hasSize(detectsUnsavedSettings() ? 1 : 0)
                 .allMatch(matching(ProblemCode.SETTING_NOT_PERSISTED, Severity.INFO, "GLOBAL group_concat_max_len."));
@@ -1184,6 +1193,44 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         follow(member, first);
         first.write(5);
         member.await("a row of the group", o -> rows(member).contains(5L));
+    }
+
+    /** The applier of a channel ignores read_only, and here it also waits for an acknowledgement. */
+    @Test
+    void fenceStopsExternalChannelAndPromotionResumesIt() throws Exception {
+        startNodes(3);
+        EngineNode<SqlServer> external = nodes.get(0);
+        EngineNode<SqlServer> replica = nodes.get(1);
+        externalChannel = new ExternalChannelSettings(
+                "ext",
+                external.server.address(),
+                new Credentials(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()),
+                ReplicationTls.NONE);
+        nodes.get(2).close();
+        EngineNode<SqlServer> primary = newNode(nodes.get(2).server, TestAccount.AGENT.password());
+        nodes.set(2, primary);
+        primary.awaitState(ServerState.RUNNING);
+        separateGtidDomains(external.server, primary.server);
+        external.engine.promote(new PromoteRequest(1, "", 0), () -> true, EngineNode.TIMEOUT);
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        external.write(1);
+        primary.await("the applier waits for an ack", obs -> obs.waitingMillis() > 0);
+
+        fence(primary);
+        primary.await("fenced", obs -> obs.state() == ServerState.RUNNING && !obs.writable());
+        external.write(2);
+        replica.engine.follow(new FollowRequest(primary.server.address(), true), EngineNode.TIMEOUT);
+        primary.engine.promote(new PromoteRequest(1, "", 1), () -> true, EngineNode.TIMEOUT);
+        primary.engine.finishPromotion(EngineNode.TIMEOUT);
+        primary.await("the channel has resumed", obs -> rows(replica).containsAll(Set.of(1L, 2L)));
+
+        fence(primary);
+        external.write(3);
+        replica.engine.follow(new FollowRequest(external.server.address(), false), EngineNode.TIMEOUT);
+        replica.await("the source has sent the row", obs -> rows(replica).contains(3L));
+        primary.engine.seal(EngineNode.TIMEOUT);
+        assertThat(rows(primary)).containsExactlyInAnyOrder(1L, 2L);
     }
 
     private static void verifyReplicates(EngineNode<SqlServer> from, EngineNode<SqlServer> to, long id)

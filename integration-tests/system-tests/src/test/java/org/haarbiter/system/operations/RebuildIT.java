@@ -232,7 +232,7 @@ class RebuildIT {
     }
 
     /** Writes to the old primary while its agent is stopped. */
-    private static void divergeOldPrimary(TestCluster cluster, SqlServer oldPrimary, TestClusterSpec.Engine engine)
+    static void divergeOldPrimary(TestCluster cluster, SqlServer oldPrimary, TestClusterSpec.Engine engine)
             throws Exception {
         oldPrimary.kill9();
         cluster.api()
@@ -267,7 +267,7 @@ class RebuildIT {
                 .orElseThrow();
     }
 
-    private static String savedErrantTransactions(Path workDir, SqlServer oldPrimary) throws IOException {
+    static String savedErrantTransactions(Path workDir, SqlServer oldPrimary) throws IOException {
         Path directory =
                 workDir.resolve("agent-" + oldPrimary.name()).resolve("state").resolve("errant-transactions");
         List<Path> files;

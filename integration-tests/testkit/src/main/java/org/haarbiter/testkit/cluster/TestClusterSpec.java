@@ -48,7 +48,7 @@ public record TestClusterSpec(
 
     /** The engines for which the testkit can run real servers. */
     public enum Engine {
-        /** MySQL 8.4 or newer. */
+        /** MySQL 8.0.27 or newer. */
         MYSQL,
         /** MariaDB 10.11 or newer. */
         MARIADB,

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.mysql.checks;
 
+import java.util.Objects;
 import java.util.Set;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
@@ -191,7 +192,8 @@ public final class ConfigChecker implements AutoCloseable {
                     "tables",
                     (session, deadline, found) -> tables.check(session.run(tables.sql(), deadline), found.problems()));
         }
-        return complete ? tables.addTo(accounts.configSnapshot()) : null;
+        return complete ? tables.addTo(accounts.configSnapshot())
+                .with(ConfigSnapshot.EXTERNAL_CHANNEL, Objects.toString(settings.externalChannel(), "none")) : null;
     }
 
     private Problem loginRejected(MysqlException e) {

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -17,6 +18,7 @@ import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.text.TextSanitizer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -71,12 +73,16 @@ final class TableChecks {
     /** The MyISAM tables, found by their files: listing them in SQL requires privileges on all data. */
     private final List<String> myisamTables;
 
+    private final List<String> memoryTables;
+
     private final TreeMap<String, String> comparedValues = new TreeMap<>();
 
-    /** Scans the data directory for MyISAM tables; finds none if the agent cannot read the files. */
+    /** Scans the data directory for MyISAM and MEMORY tables; finds none if the agent cannot read the files. */
     TableChecks(Path dataDirectory, SqlDialect dialect) {
         this.dialect = dialect;
-        this.myisamTables = findMyisamTables(dataDirectory);
+        this.myisamTables = findTables(
+                dataDirectory, "*.MYD", file -> file.toFile().length() > 0 ? String.valueOf(file.getFileName()) : null);
+        this.memoryTables = findTables(dataDirectory, "*.{frm,sdi}", MemoryTableFiles::tableName);
     }
 
     /** The queries whose results go to {@link #check}. */
@@ -113,6 +119,13 @@ final class TableChecks {
                             + (dialect == SqlDialect.MARIADB ? "." : ", and no replica can be rebuilt."),
                     "Run: " + alterTableSql(table, "ENGINE=InnoDB")));
         }
+        for (String table : memoryTables) {
+            problems.add(Problem.info(
+                    ProblemCode.MEMORY_TABLE,
+                    TextSanitizer.sanitize(table)
+                            + " is a MEMORY table. A restart empties it on a replica, and replication can stop at it.",
+                    "Run: " + alterTableSql(table, "ENGINE=InnoDB")));
+        }
     }
 
     private static String digests(QueryResult databases) {
@@ -145,15 +158,17 @@ final class TableChecks {
                 : result.with(ConfigSnapshot.UNCLONED_TABLES, String.join(", ", myisamTables));
     }
 
-    private static List<String> findMyisamTables(Path dataDirectory) {
+    /** The first few application tables for whose files {@code tableName} returns a name. */
+    private static List<String> findTables(Path dataDirectory, String pattern, Function<Path, @Nullable String> tableName) {
         List<String> found = new ArrayList<>();
         for (Path database : listFiles(dataDirectory, "*")) {
             String name = String.valueOf(database.getFileName());
             if (Files.isDirectory(database)
                     && !List.of("mysql", "sys", "performance_schema").contains(name)) {
-                for (Path file : listFiles(database, "*.MYD")) {
-                    if (file.toFile().length() > 0) {
-                        found.add(decodeName(name) + "." + decodeName(String.valueOf(file.getFileName())));
+                for (Path file : listFiles(database, pattern)) {
+                    String table = tableName.apply(file);
+                    if (table != null) {
+                        found.add(decodeName(name) + "." + decodeName(table));
                     }
                 }
             }
@@ -170,7 +185,7 @@ final class TableChecks {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, pattern)) {
             files.forEach(found::add);
         } catch (IOException | DirectoryIteratorException e) {
-            LOG.debug("scanning for MyISAM tables", e);
+            LOG.debug("scanning for table files", e);
         }
         return found;
     }

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param credentialsFile the file with the user name and password, for messages only
  * @param replication the account with which replicas log in to their source
  * @param replicationTls how replicas connect to their source
+ * @param externalChannel the channel from another cluster that moves with the primary; null for none
  * @param timeouts the timeouts for the server
  * @param rebuild how the server's data can be replaced
  * @param manageEvents true if the agent enables replicated events on a new primary and, on MariaDB, runs the primary's
@@ -33,6 +34,7 @@ public record MysqlSettings(
         String credentialsFile,
         Credentials replication,
         ReplicationTls replicationTls,
+        @Nullable ExternalChannelSettings externalChannel,
         ServerTimeouts timeouts,
         RebuildSettings rebuild,
         boolean manageEvents) {
@@ -51,6 +53,7 @@ public record MysqlSettings(
                 agentFile.toString(),
                 replication,
                 replicationTls(section),
+                ExternalChannelSettings.read(section.section("external-channel")),
                 ServerTimeouts.read(section, context.timing()),
                 rebuild(section, context.stateDirectory(), context.tls()),
                 section.flag("manage-events", false));
@@ -65,7 +68,7 @@ public record MysqlSettings(
                 tls);
     }
 
-    private static ReplicationTls replicationTls(SettingsSection section) {
+    static ReplicationTls replicationTls(SettingsSection section) {
         ReplicationTls.Mode mode = section.oneOf(
                 "replication-tls",
                 section.has("replication-ca-file") ? ReplicationTls.Mode.VERIFIED : ReplicationTls.Mode.SERVER_DEFAULT);

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.replication;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 
@@ -37,6 +38,26 @@ public final class MariadbChannels implements UnmanagedChannels.Dialect {
     @Override
     public String startReceiverSql(String channel) {
         return "START SLAVE " + SqlLiterals.quote(channel) + " IO_THREAD";
+    }
+
+    @Override
+    public String stopApplierSql(String channel) {
+        return "STOP SLAVE " + SqlLiterals.quote(channel) + " SQL_THREAD";
+    }
+
+    @Override
+    public String resetSql(String channel) {
+        return "RESET SLAVE " + SqlLiterals.quote(channel) + " ALL";
+    }
+
+    @Override
+    public String configureSql(ExternalChannelSettings channel) {
+        return "CHANGE MASTER " + SqlLiterals.quote(channel.name()) + " TO MASTER_HOST=" + SqlLiterals.quote(channel.source().host())
+                + ", MASTER_PORT=" + channel.source().port()
+                + ", MASTER_USER=" + SqlLiterals.quote(channel.credentials().user())
+                + ", MASTER_PASSWORD=" + SqlLiterals.quote(channel.credentials().password())
+                + channel.tls().sourceOptions("MASTER") + channel.tls().newChannelOptions("MASTER")
+                + ", MASTER_CONNECT_RETRY=1, MASTER_USE_GTID=slave_pos";
     }
 
     @Override

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.replication;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 
@@ -38,6 +39,27 @@ public final class MysqlChannels implements UnmanagedChannels.Dialect {
     @Override
     public String startReceiverSql(String channel) {
         return "START REPLICA IO_THREAD FOR CHANNEL " + SqlLiterals.quote(channel);
+    }
+
+    @Override
+    public String stopApplierSql(String channel) {
+        return "STOP REPLICA SQL_THREAD FOR CHANNEL " + SqlLiterals.quote(channel);
+    }
+
+    @Override
+    public String resetSql(String channel) {
+        return "RESET REPLICA ALL FOR CHANNEL " + SqlLiterals.quote(channel);
+    }
+
+    @Override
+    public String configureSql(ExternalChannelSettings channel) {
+        return "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(channel.source().host())
+                + ", SOURCE_PORT=" + channel.source().port()
+                + ", SOURCE_USER=" + SqlLiterals.quote(channel.credentials().user())
+                + ", SOURCE_PASSWORD=" + SqlLiterals.quote(channel.credentials().password())
+                + channel.tls().sourceOptions("SOURCE") + channel.tls().newChannelOptions("SOURCE")
+                + ", SOURCE_CONNECT_RETRY=1, SOURCE_RETRY_COUNT=100000, SOURCE_AUTO_POSITION=1,"
+                + " GET_SOURCE_PUBLIC_KEY=1 FOR CHANNEL " + SqlLiterals.quote(channel.name());
     }
 
     @Override

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -16,13 +17,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The replication channels that an operator has configured to external sources, in addition to the group's channel.
- * They are preserved regardless of the server's role in its group.
+ * They are preserved regardless of the server's role in its group, except for the one that {@link ExternalChannel} moves.
  *
  * <p>However, MySQL and MariaDB have a single semi-sync setting for all channels. If one channel's receiver is stopped
  * or the setting is toggled, the others misparse the next event and stop with an error (seen in MySQL 9.7 and MariaDB
  * 10.11). Their receivers are therefore restarted afterwards, and resume where they stopped.
  *
- * <p>Not thread-safe, except for {@link #requestRestart} and {@link #problems}.
+ * <p>Not thread-safe, except for {@link #requestRestart}, {@link #current} and {@link #problems}.
  */
 public final class UnmanagedChannels implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(UnmanagedChannels.class);
@@ -58,9 +59,21 @@ public final class UnmanagedChannels implements AutoCloseable {
 
         /** The statement by which an operator starts the channel. */
         String startSql(String channel);
+
+        String stopApplierSql(String channel);
+
+        /** The statement that deletes a stopped channel. */
+        String resetSql(String channel);
+
+        /** The statement that creates a channel with GTID positioning, or reconfigures a stopped one. */
+        String configureSql(ExternalChannelSettings channel);
     }
 
     private final Dialect dialect;
+
+    /** The name of the channel that moves with the primary; empty for none. */
+    private final String movingChannel;
+
     private final ReconnectingMysqlConnection connection;
     private volatile List<Channel> current = List.of();
     private volatile boolean restartPending;
@@ -72,6 +85,8 @@ public final class UnmanagedChannels implements AutoCloseable {
 
     public UnmanagedChannels(Dialect dialect, MysqlSettings settings) {
         this.dialect = dialect;
+        ExternalChannelSettings moving = settings.externalChannel();
+        this.movingChannel = moving == null ? "" : moving.name();
         this.connection = new ReconnectingMysqlConnection(settings);
     }
 
@@ -85,9 +100,9 @@ public final class UnmanagedChannels implements AutoCloseable {
         return !current.isEmpty();
     }
 
-    /** The channels that the last probe found. */
+    /** The channels that the last probe found, without the one that moves with the primary. */
     public List<Channel> current() {
-        return current;
+        return current.stream().filter(channel -> !channel.name().equals(movingChannel)).toList();
     }
 
     /** Records the channels whose settings were lost when a rebuild replaced this server's data. */
@@ -104,6 +119,15 @@ public final class UnmanagedChannels implements AutoCloseable {
                 "Channel " + channel.name() + " from " + channel.source()
                         + " was removed by the rebuild, which replaced the server's data.",
                 "Set up the channel again.");
+    }
+
+    /** The warning about a primary's channel that a switch would leave behind. */
+    public static Problem leftBehindProblem(Channel channel) {
+        return Problem.warning(
+                ProblemCode.EXTERNAL_CHANNEL_ON_PRIMARY,
+                "Channel " + channel.name() + " from " + channel.source()
+                        + " does not move with the primary. After a switch the group would miss its changes.",
+                "Set server.external-channel in the settings of the group's agents, or move the channel manually.");
     }
 
     /** The problems that the last probe found. */

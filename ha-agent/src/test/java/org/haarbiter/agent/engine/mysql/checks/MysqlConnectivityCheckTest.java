@@ -88,6 +88,7 @@ class MysqlConnectivityCheckTest {
                 "none",
                 new Credentials("repl", PASSWORD),
                 tls,
+                null,
                 new ServerTimeouts(1_000, 1_000, 1_000, 100),
                 new RebuildSettings(directory, null, ServerCommands.NONE, 0, null),
                 false);

@@ -180,6 +180,7 @@ class BackupConnectionTest {
                 "none",
                 new Credentials("repl", "secret"),
                 ReplicationTls.NONE,
+                null,
                 new ServerTimeouts(1_000, 1_000, 1_000, 100),
                 new RebuildSettings(directory, null, ServerCommands.NONE, address.port(), null),
                 false);
