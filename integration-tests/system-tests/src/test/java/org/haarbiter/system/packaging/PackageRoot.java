@@ -43,11 +43,17 @@ final class PackageRoot {
 
     /** The Debian packages, starting with the master's. */
     static List<Path> debs() throws IOException {
+        List<Path> debs = new ArrayList<>(arbiterDebs());
+        debs.add(artifact("member-workload", "ha-arbiter-member_", ".deb"));
+        return debs;
+    }
+
+    /** The packages without the sample application. */
+    static List<Path> arbiterDebs() throws IOException {
         return List.of(
                 artifact("ha-master", "ha-arbiter-master_", ".deb"),
                 artifact("ha-agent", "ha-arbiter-agent_", ".deb"),
-                artifact("ha-cli", "ha-arbiter-cli_", ".deb"),
-                artifact("member-workload", "ha-arbiter-member_", ".deb"));
+                artifact("ha-cli", "ha-arbiter-cli_", ".deb"));
     }
 
     /** Runs a command that must succeed; returns its standard output. */

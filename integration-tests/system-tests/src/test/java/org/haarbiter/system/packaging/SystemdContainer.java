@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.haarbiter.testkit.Polling;
@@ -24,6 +25,8 @@ final class SystemdContainer implements AutoCloseable {
     /** Enough for packages, databases and journals. */
     private static final String TMPFS_SIZE = "size=3g";
 
+    private final String machine = "ha-arbiter-" + UUID.randomUUID();
+    private final List<Path> controlGroups = new ArrayList<>();
     private final Path tmpfs;
     private final Path root;
     private final Process container;
@@ -53,7 +56,7 @@ final class SystemdContainer implements AutoCloseable {
                 "--directory=" + root,
                 "--register=no",
                 "--keep-unit",
-                "--machine=ha-arbiter-test",
+                "--machine=" + machine,
                 "--private-network",
                 "--console=pipe",
                 "systemd.unit=multi-user.target"));
@@ -62,6 +65,10 @@ final class SystemdContainer implements AutoCloseable {
             command.add("systemd.mask=systemd-" + service + ".service");
         }
         command.add("systemd.mask=console-getty.service");
+        createControlGroups();
+        for (Path group : controlGroups) {
+            command.addAll(0, List.of("sh", "-c", "echo $$ >\"$0/cgroup.procs\" && exec \"$@\"", group.toString()));
+        }
         this.container = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(workDir.resolve("boot.log").toFile())
@@ -73,6 +80,24 @@ final class SystemdContainer implements AutoCloseable {
         } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
             close();
             throw e;
+        }
+    }
+
+    /** Containers in one control group would share their services' groups, and take each other's processes for their own. */
+    private void createControlGroups() throws IOException {
+        for (String line : Files.readAllLines(Path.of("/proc/self/cgroup"))) {
+            String[] fields = line.split(":", 3);
+            List<String> mounts = switch (fields[1]) {
+                case "" -> List.of("", "unified");
+                case "name=systemd" -> List.of("systemd");
+                default -> List.of();
+            };
+            for (String mount : mounts) {
+                Path parent = Path.of("/sys/fs/cgroup", mount, fields[2]);
+                if (Files.exists(parent.resolve("cgroup.procs"))) {
+                    controlGroups.add(Files.createDirectory(parent.resolve(machine)));
+                }
+            }
         }
     }
 
@@ -142,6 +167,20 @@ final class SystemdContainer implements AutoCloseable {
         return builder;
     }
 
+    /** A command of this machine that runs in the container's network. */
+    ProcessBuilder inNetwork(String... command) {
+        ProcessBuilder builder = new ProcessBuilder("nsenter", "--target", Long.toString(initPid), "--net");
+        builder.command().addAll(List.of(command));
+        return builder;
+    }
+
+    /** Links this container to another, with a new network interface in each. */
+    void connect(String name, SystemdContainer peer, String peerName) throws IOException, InterruptedException {
+        CommandOutput result = CommandOutput.run(inNetwork(
+                "ip", "link", "add", name, "type", "veth", "peer", "name", peerName, "netns", Long.toString(peer.initPid)));
+        assertThat(result.exitCode()).as(result.combined()).isZero();
+    }
+
     /** The host path of a file in the container. */
     Path resolve(String path) {
         return root.resolve(path);
@@ -156,6 +195,10 @@ final class SystemdContainer implements AutoCloseable {
             container.waitFor();
             PackageRoot.runChecked("umount", "--lazy", root.toString());
             PackageRoot.runChecked("umount", "--lazy", tmpfs.toString());
+            for (Path group : controlGroups) {
+                Polling.await("the processes of " + group + " have exited", TIMEOUT)
+                        .until(() -> CommandOutput.run(new ProcessBuilder("find", group.toString(), "-type", "d", "-delete")).exitCode() == 0);
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (InterruptedException e) {

@@ -1,0 +1,172 @@
+package org.haarbiter.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.cluster.CommandOutput;
+
+/**
+ * Three hosts under systemd on a private bridge, {@code db-1} to {@code db-3} at 10.0.1.21 to 10.0.1.23, which execute a
+ * tutorial. Each of its {@code sh} blocks is a comment that names the hosts, followed by one command. Needs root.
+ */
+final class TutorialHosts implements AutoCloseable {
+    static final List<Integer> ALL = List.of(1, 2, 3);
+
+    private static final Pattern BLOCK = Pattern.compile("```sh\n(.*?)\n```", Pattern.DOTALL);
+    private static final Pattern TOKEN = Pattern.compile("ha-agent join \\S+ --token (\\S+)");
+
+    /** Something to do on the host with this number. */
+    interface HostTask {
+        void run(int host) throws Exception;
+    }
+
+    private final Path workDir;
+    private final List<SystemdContainer> hosts = new ArrayList<>();
+    private final List<String> blocks;
+    private int executed;
+    private String token = "";
+
+    /** Boots the hosts, with the packages in {@code /srv}. The options are for systemd-nspawn. */
+    TutorialHosts(Path workDir, String tutorial, String... options) throws Exception {
+        this.workDir = workDir;
+        this.blocks = BLOCK.matcher(Files.readString(Checkout.root().resolve("docs/tutorials/" + tutorial)))
+                .results().map(block -> block.group(1)).toList();
+        try {
+            for (int n : ALL) {
+                hosts.add(new SystemdContainer(workDir.resolve("db-" + n), options));
+                for (Path deb : PackageRoot.arbiterDebs()) {
+                    Files.copy(deb, host(n).resolve("srv").resolve(deb.getFileName()));
+                }
+                host(n).runChecked("hostname db-" + n + "; for n in 1 2 3; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
+                        + " echo 127.0.0.1 localhost >>/etc/hosts");
+            }
+            host(3).runChecked("ip link add eth0 type bridge");
+            for (int n : List.of(1, 2)) {
+                host(3).connect("db" + n, host(n), "eth0");
+                host(3).runChecked("ip link set db" + n + " master eth0 up");
+            }
+            for (int n : ALL) {
+                host(n).runChecked("ip address add " + address(n) + "/24 dev eth0 && ip link set eth0 up && ip route add default dev eth0");
+            }
+        } catch (Exception | AssertionError e) {
+            close();
+            throw e;
+        }
+    }
+
+    static String address(int host) {
+        return "10.0.1.2" + host;
+    }
+
+    SystemdContainer host(int number) {
+        return hosts.get(number - 1);
+    }
+
+    /** The token that {@code ha-master init} has printed. */
+    String token() {
+        return token;
+    }
+
+    /** Runs the task on all hosts concurrently. */
+    void onAll(HostTask task) throws Exception {
+        ExecutorService executor = Executors.newFixedThreadPool(ALL.size());
+        try {
+            for (Future<Integer> result : executor.invokeAll(ALL.stream()
+                    .<Callable<Integer>>map(n -> () -> {
+                        task.run(n);
+                        return n;
+                    })
+                    .toList())) {
+                result.get();
+            }
+        } finally {
+            executor.shutdown();
+        }
+    }
+
+    /**
+     * Runs the tutorial's next command in a terminal on each of its hosts, and returns the output. Only the word TOKEN
+     * is replaced.
+     *
+     * @param prefix how the command must begin
+     * @param typed the line that the operator types at a prompt
+     * @param otherExitCodes accepted besides 0
+     */
+    String next(String prefix, String typed, Integer... otherExitCodes) throws Exception {
+        List<String> lines = blocks.get(executed++).lines().toList();
+        assertThat(lines).hasSize(2);
+        String command = lines.get(1);
+        assertThat(command).as("one command that writes no file").startsWith(prefix).doesNotContainPattern("[;&|<>`$]");
+        StringBuilder output = new StringBuilder();
+        for (int n : ALL) {
+            if (lines.get(0).contains("db-" + n)) {
+                ProcessBuilder terminal = host(n).command("cd /srv; echo \"$TYPED\" | timeout 600 script -qec \"$COMMAND\" /dev/null");
+                terminal.environment().putAll(Map.of("TYPED", typed, "COMMAND", command.replace("TOKEN", token), "TERM", "dumb"));
+                System.out.println(Instant.now() + " db-" + n + "# " + command);
+                CommandOutput result = CommandOutput.run(terminal);
+                System.out.println(result.combined());
+                if (!List.of(otherExitCodes).contains(result.exitCode())) {
+                    assertThat(result.exitCode()).as(command).isZero();
+                }
+                output.append(result.combined());
+            }
+        }
+        Matcher printed = TOKEN.matcher(output);
+        if (printed.find()) {
+            token = printed.group(1);
+        }
+        return output.toString();
+    }
+
+    /** Checks that every command of the tutorial was run, and that it has at most six distinct ones. */
+    void assertCompleted() {
+        assertThat(blocks).hasSize(executed);
+        assertThat(blocks.stream().map(block -> block.lines().toList().get(1)).distinct()).hasSizeLessThanOrEqualTo(6);
+    }
+
+    /** Waits until a script succeeds on a host. */
+    void await(int host, String script) {
+        Polling.await("db-" + host + ": " + script, Duration.ofMinutes(2))
+                .pollInterval(Duration.ofMillis(500))
+                .until(() -> host(host).run(script), result -> result.exitCode() == 0);
+    }
+
+    /** Starts a class of the tests in the hosts' network. The caller stops it. */
+    Process startClient(Class<?> main, Path output, Path errors) throws IOException {
+        return host(3).inNetwork(
+                        System.getProperty("java.home") + "/bin/java", "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+                        "-cp", System.getProperty("java.class.path"), main.getName())
+                .redirectOutput(output.toFile())
+                .redirectError(errors.toFile())
+                .start();
+    }
+
+    /** Saves each host's journal in the work directory, and discards the hosts. */
+    @Override
+    public void close() throws IOException {
+        try {
+            for (int n = 1; n <= hosts.size(); n++) {
+                host(n).command("journalctl --no-pager --output=short-precise")
+                        .redirectOutput(workDir.resolve("db-" + n + ".log").toFile())
+                        .start().onExit().join();
+            }
+        } finally {
+            hosts.forEach(SystemdContainer::close);
+        }
+    }
+}
