@@ -60,7 +60,7 @@ public record CertificateNames(List<String> names, List<String> units, List<Stri
     }
 
     /** The names in one certificate. Unparsable parts are skipped. */
-    static CertificateNames of(X509Certificate certificate) {
+    public static CertificateNames of(X509Certificate certificate) {
         List<String> names = new ArrayList<>();
         List<String> units = new ArrayList<>();
         List<String> addresses = new ArrayList<>();

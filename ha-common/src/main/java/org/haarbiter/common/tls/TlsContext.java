@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
+import java.security.Key;
 import java.security.KeyFactory;
 import java.security.PrivateKey;
 import java.security.Signature;
@@ -71,7 +72,7 @@ public final class TlsContext {
     private static final List<String> KEY_ALGORITHMS = List.of("EC", "RSA", "EdDSA");
 
     /** The content of the files. */
-    private record FileContents(ByteString certificate, String key, ByteString ca, Set<BigInteger> revokedSerials) {
+    private record FileContents(ByteString certificate, String key, ByteString ca, Set<BigInteger> revokedSerials, Set<String> revokedKeys) {
         static FileContents of(TlsSettings settings) {
             return new FileContents(
                     readBytes(settings.certificate()),
@@ -79,7 +80,8 @@ public final class TlsContext {
                     readBytes(settings.ca()),
                     settings.revokedSerialsFile() == null
                             ? Set.of()
-                            : RevocationList.read(settings.revokedSerialsFile()));
+                            : RevocationList.read(settings.revokedSerialsFile()),
+                    settings.directory() == null ? Set.of() : settings.directory().roster().revokedKeys());
         }
 
         @Override
@@ -194,7 +196,8 @@ public final class TlsContext {
         return chain.isEmpty() ? null : validationError(chain);
     }
 
-    private static List<X509Certificate> chain(SSLSession session) {
+    /** The certificates that the peer presented, its own first; empty if it presented none. */
+    public static List<X509Certificate> chain(SSLSession session) {
         try {
             return Stream.of(session.getPeerCertificates())
                     .map(X509Certificate.class::cast)
@@ -205,11 +208,21 @@ public final class TlsContext {
         }
     }
 
-    private @Nullable String validationError(List<X509Certificate> chain) {
+    /** Why a certificate, followed by its issuers, is untrusted, expired or revoked; null if it is valid. */
+    public @Nullable String validationError(List<X509Certificate> chain) {
         LoadedFiles current = loaded;
         BigInteger serial = chain.get(0).getSerialNumber();
-        if (current.content().revokedSerials().contains(serial)) {
-            return "its certificate, " + serial.toString(16) + ", is revoked in " + settings.revokedSerialsFile();
+        for (X509Certificate certificate : chain) {
+            String keyId = KeyIds.of(certificate.getPublicKey());
+            String subject = "its certificate, " + certificate.getSerialNumber().toString(16);
+            if (current.content().revokedKeys().contains(keyId)) {
+                return subject + ", was revoked with 'hactl certificate revoke'";
+            }
+            for (BigInteger revoked : current.content().revokedSerials()) {
+                if (revoked.equals(certificate.getSerialNumber()) || KeyIds.inSerial(revoked).equals(keyId)) {
+                    return subject + ", is revoked in " + settings.revokedSerialsFile();
+                }
+            }
         }
         try {
             PKIXParameters parameters = new PKIXParameters(current.trustAnchors());
@@ -251,6 +264,11 @@ public final class TlsContext {
         return rules.cluster() == null ? rules.withCluster(rules.clusterOf(ownNames())) : rules;
     }
 
+    /** The directory of the files if the arbiter renews them; otherwise null. */
+    public @Nullable TlsDirectory directory() {
+        return settings.directory();
+    }
+
     boolean verifiesHost() {
         return settings.verifyHost();
     }
@@ -289,7 +307,7 @@ public final class TlsContext {
                     "Host names are not verified, so the holder of any valid certificate can impersonate another host.",
                     "Set verify-host: true once all certificates name their hosts."));
         }
-        if (settings.revokedSerialsFile() == null) {
+        if (settings.revokedSerialsFile() == null && settings.directory() == null) {
             problems.add(Problem.warning(
                     ProblemCode.TLS_SETTINGS_WEAK,
                     "No revocation file is configured, so a stolen certificate cannot be revoked without a restart.",
@@ -420,7 +438,7 @@ public final class TlsContext {
         return client().newHandler(allocator, remote.host(), remote.port());
     }
 
-    private static ByteString readBytes(Path file) {
+    static ByteString readBytes(Path file) {
         try {
             return ByteString.copyFrom(Files.readAllBytes(file));
         } catch (NoSuchFileException e) {
@@ -431,7 +449,7 @@ public final class TlsContext {
         }
     }
 
-    private static List<X509Certificate> parseCertificates(Path file, ByteString content) {
+    static List<X509Certificate> parseCertificates(Path file, ByteString content) {
         List<X509Certificate> certificates;
         try {
             certificates = CertificateFactory.getInstance("X.509").generateCertificates(content.newInput()).stream()
@@ -446,7 +464,7 @@ public final class TlsContext {
         return certificates;
     }
 
-    private static PrivateKey key(Path file, String content) {
+    static PrivateKey key(Path file, String content) {
         Matcher pem = PRIVATE_KEY.matcher(content);
         if (!pem.find()) {
             throw new SettingsException(file + ": no private key in it (must be a private key in PEM)", null);
@@ -484,11 +502,7 @@ public final class TlsContext {
      * other end.
      */
     private static void checkKeyPair(TlsSettings settings, X509Certificate certificate, PrivateKey key) {
-        String algorithm = switch (key.getAlgorithm()) {
-            case "EC" -> "SHA256withECDSA";
-            case "RSA" -> "SHA256withRSA";
-            default -> "EdDSA";
-        };
+        String algorithm = signatureAlgorithm(key);
         boolean matches;
         GeneralSecurityException cause = null;
         try {
@@ -510,5 +524,14 @@ public final class TlsContext {
                     settings.key() + ": does not match " + settings.certificate() + " (must be its private key)",
                     cause);
         }
+    }
+
+    /** The name of the signature algorithm for an EC, RSA or Ed25519 key. */
+    public static String signatureAlgorithm(Key key) {
+        return switch (key.getAlgorithm()) {
+            case "EC" -> "SHA256withECDSA";
+            case "RSA" -> "SHA256withRSA";
+            default -> "EdDSA";
+        };
     }
 }

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param verifyHost true if a client verifies that the server's certificate matches the host it connected to
  * @param rules how the certificates of agents and masters are identified
  * @param revokedSerialsFile a file with the serial numbers of revoked certificates; null for none
+ * @param directory where the files are if the arbiter renews them; null if the operator provides them
  */
 public record TlsSettings(
         Path certificate,
@@ -20,7 +21,14 @@ public record TlsSettings(
         Path ca,
         boolean verifyHost,
         IdentityRules rules,
-        @Nullable Path revokedSerialsFile) {
+        @Nullable Path revokedSerialsFile,
+        @Nullable TlsDirectory directory) {
+
+    /** Creates settings for files that the operator provides. */
+    public TlsSettings(
+            Path certificate, Path key, Path ca, boolean verifyHost, IdentityRules rules, @Nullable Path revokedSerialsFile) {
+        this(certificate, key, ca, verifyHost, rules, revokedSerialsFile, null);
+    }
 
     /** Creates settings with the default identity rules. */
     public TlsSettings(Path certificate, Path key, Path ca, boolean verifyHost) {
@@ -38,12 +46,16 @@ public record TlsSettings(
      * @param cluster the arbiter cluster ID; null to take it from the certificate, as agents do
      */
     public static @Nullable TlsSettings readForArbiter(SettingsSection section, @Nullable String cluster) {
-        return section.isPresent()
-                ? readFiles(
-                        section,
-                        IdentityRules.read(section).withCluster(cluster),
-                        section.has("revoked-serials-file") ? section.path("revoked-serials-file") : null)
-                : null;
+        if (!section.isPresent()) {
+            return null;
+        }
+        Path revoked = section.has("revoked-serials-file") ? section.path("revoked-serials-file") : null;
+        if (!section.has("directory")) {
+            return readFiles(section, IdentityRules.read(section).withCluster(cluster), revoked);
+        }
+        TlsDirectory files = new TlsDirectory(section.path("directory"));
+        return new TlsSettings(
+                files.certificate(), files.key(), files.ca(), true, IdentityRules.DEFAULTS.withCluster(cluster), revoked, files);
     }
 
     private static TlsSettings readFiles(

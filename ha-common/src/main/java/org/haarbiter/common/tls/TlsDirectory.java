@@ -1,0 +1,133 @@
+package org.haarbiter.common.tls;
+
+import java.io.IOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
+import java.security.spec.ECGenParameterSpec;
+import java.util.Set;
+import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.settings.SettingsException;
+
+/** The TLS files that {@code init} or {@code join} has created, and that the process itself keeps current. */
+public record TlsDirectory(Path path) {
+
+    /** This process's certificate, followed by its issuers. */
+    public Path certificate() {
+        return path.resolve("node.crt");
+    }
+
+    /** This process's private key. */
+    public Path key() {
+        return path.resolve("node.key");
+    }
+
+    /** The trusted root CAs. */
+    public Path ca() {
+        return path.resolve("ca.crt");
+    }
+
+    /** The latest {@link Roster}; absent before the first one. */
+    public Path rosterFile() {
+        return path.resolve("roster");
+    }
+
+    /** On a master: the certificate of the local {@code hactl}. */
+    public Path clientCertificate() {
+        return path.resolve("hactl.crt");
+    }
+
+    /** On a master: the key of the local {@code hactl}. */
+    public Path clientKey() {
+        return path.resolve("hactl.key");
+    }
+
+    /** The settings that use these files, with the default identity rules. */
+    public TlsSettings settings() {
+        return new TlsSettings(certificate(), key(), ca(), true, IdentityRules.DEFAULTS, null, this);
+    }
+
+    /**
+     * Reads the roster; empty if there is none yet.
+     *
+     * @throws SettingsException if the file is unreadable or invalid
+     */
+    public Roster roster() {
+        try {
+            return Roster.parse(Files.readString(rosterFile()));
+        } catch (NoSuchFileException e) {
+            return Roster.EMPTY;
+        } catch (AccessDeniedException e) {
+            throw new SettingsException(rosterFile() + ": permission denied (run as its owner or as root)", e);
+        } catch (IOException | IllegalArgumentException e) {
+            throw new SettingsException(
+                    rosterFile() + ": " + e.getMessage() + "; copy the file from another master or agent", e);
+        }
+    }
+
+    /** Stores the roster unless the stored one is at least as new; returns whether it was stored. */
+    public boolean update(Roster roster) throws IOException {
+        boolean newer = roster.version() > roster().version();
+        if (newer) {
+            write(rosterFile(), roster.toText());
+        }
+        return newer;
+    }
+
+    /** Reads a key of this directory, which is first generated (P-256) if the file does not exist. */
+    public KeyPair keyPair(Path file) throws IOException {
+        if (!Files.exists(file)) {
+            try {
+                KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
+                generator.initialize(new ECGenParameterSpec("secp256r1"));
+                write(file, Pem.encode(generator.generateKeyPair()));
+            } catch (GeneralSecurityException e) {
+                throw new IllegalStateException("every JDK has P-256", e);
+            }
+        }
+        return Pem.readKeyPair(file);
+    }
+
+    /**
+     * Atomically and durably replaces a file of this directory. The file belongs to the directory's owner even if root
+     * writes it, and no other user can read it. Calls for the same file must not overlap.
+     */
+    public void write(Path file, String text) throws IOException {
+        PosixFileAttributes directory = Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+        if (!directory.isDirectory()) {
+            throw new IOException(path + " must be a directory, and not a link to one");
+        }
+        Path temp = path.resolve(file.getFileName() + ".new");
+        Files.deleteIfExists(temp);
+        try (FileChannel channel = FileChannel.open(
+                temp,
+                Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
+            Channels.newOutputStream(channel).write(text.getBytes(StandardCharsets.UTF_8));
+            PosixFileAttributeView view =
+                    Files.getFileAttributeView(temp, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+            if (!view.getOwner().equals(directory.owner())) {
+                view.setGroup(directory.group());
+                view.setOwner(directory.owner());
+            }
+            channel.force(true);
+        }
+        Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE);
+        try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
+            channel.force(true);
+        }
+    }
+}
