@@ -6,15 +6,19 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.common.join.CertificateRenewer;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
@@ -26,6 +30,7 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.os.DaemonThreads;
@@ -35,6 +40,7 @@ import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateReloader;
 import org.haarbiter.common.tls.PeerVerifier;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.transport.LinkClient;
 import org.haarbiter.common.transport.LinkClientListener;
 import org.haarbiter.common.transport.LinkLoop;
@@ -64,7 +70,8 @@ public final class AgentNode implements AutoCloseable {
     private final EpochFile epochFile;
     private final ExecutorService epochWriter;
     private final LinkLoop linkLoop;
-    private final List<LinkClient> masters = new ArrayList<>();
+    private final List<LinkClient> masters = new CopyOnWriteArrayList<>();
+    private final @Nullable CertificateRenewer renewer;
     private final PeerLinks peers;
 
     private final @Nullable CertificateReloader certificateReloader;
@@ -142,16 +149,19 @@ public final class AgentNode implements AutoCloseable {
         this.linkLoop = new LinkLoop();
         LinkSettings linkSettings = LinkSettings.of(timing);
         MasterListener listener = new MasterListener();
-        for (HostPort address : masterAddresses) {
-            masters.add(new LinkClient(
-                    address,
-                    "master",
-                    tls,
-                    tls == null ? PeerVerifier.ACCEPT_ALL : tls.anyMaster(),
-                    linkSettings,
-                    linkLoop,
-                    Ticker.SYSTEM,
-                    listener));
+        TlsDirectory tlsDirectory = tls == null ? null : tls.directory();
+        this.renewer = tls == null || tlsDirectory == null ? null : new CertificateRenewer(tls, tlsDirectory);
+        Function<HostPort, LinkClient> newLink = address -> new LinkClient(
+                address,
+                "master",
+                tls,
+                tls == null ? PeerVerifier.ACCEPT_ALL : tls.anyMaster(),
+                linkSettings,
+                linkLoop,
+                Ticker.SYSTEM,
+                listener);
+        for (HostPort address : (renewer == null ? Roster.EMPTY : renewer.roster()).agentAddresses(masterAddresses)) {
+            masters.add(newLink.apply(address));
         }
         try {
             this.peers = new PeerLinks(
@@ -199,9 +209,32 @@ public final class AgentNode implements AutoCloseable {
                 linkLoop.executor(),
                 watchdog);
         listener.loop = loop;
+        if (renewer != null) {
+            listener.rosters = roster -> onRoster(roster, masterAddresses, newLink);
+            renewer.start();
+        }
         masters.forEach(LinkClient::start);
         connectivityChecker.start();
         stateProbe.start();
+    }
+
+    /** Connects to the masters that have joined, and disconnects from the removed ones. Runs on the links' thread. */
+    private void onRoster(Roster roster, List<HostPort> configured, Function<HostPort, LinkClient> newLink) {
+        if (renewer == null || !renewer.offer(roster)) {
+            return;
+        }
+        List<HostPort> missing = new ArrayList<>(roster.agentAddresses(configured));
+        for (LinkClient master : List.copyOf(masters)) {
+            if (!missing.remove(master.remote())) {
+                masters.remove(master);
+                master.close();
+            }
+        }
+        for (HostPort address : missing) {
+            LinkClient master = newLink.apply(address);
+            masters.add(master);
+            master.start();
+        }
     }
 
     /** See {@link AgentCore#setLastRenewalBound}; the time is from {@link Ticker#SYSTEM}. Thread-safe. */
@@ -332,6 +365,10 @@ public final class AgentNode implements AutoCloseable {
         if (certificateReloader != null) {
             problems.addAll(certificateReloader.problems());
         }
+        Problem renewalProblem = renewer == null ? null : renewer.problem();
+        if (renewalProblem != null) {
+            problems.add(renewalProblem);
+        }
         problems.addAll(peers.problems());
         for (LinkClient master : masters) {
             String failure = master.failure();
@@ -373,6 +410,13 @@ public final class AgentNode implements AutoCloseable {
 
         /** The master that responded last. Only a leader responds. */
         volatile @Nullable HostPort leader;
+
+        volatile Consumer<Roster> rosters = roster -> {};
+
+        @Override
+        public void onRoster(Roster roster) {
+            rosters.accept(roster);
+        }
 
         @Override
         public void onConnected(HostPort master) {
@@ -440,6 +484,9 @@ public final class AgentNode implements AutoCloseable {
     public void close() {
         loop.close();
         connectivityChecker.close();
+        if (renewer != null) {
+            renewer.close();
+        }
         masters.forEach(LinkClient::close);
         peers.close();
         linkLoop.close();

@@ -12,9 +12,11 @@ import org.haarbiter.cli.CliEnvironment;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -125,6 +127,9 @@ public record ClientConfig(
      * level.
      */
     public static SortedMap<String, ClientConfig> from(SettingsSection root) {
+        if (root.has("tls-directory")) {
+            return new TreeMap<>(Map.of(UNNAMED, ofLocalMaster(root)));
+        }
         Map<String, SettingsSection> clusters = root.sectionMap("clusters");
         boolean singleCluster = !root.has("clusters") || root.has("masters");
         root.check(
@@ -138,6 +143,14 @@ public record ClientConfig(
         clusters.forEach(
                 (name, cluster) -> configs.put(name, read(cluster, cluster.hostPorts("masters", 1, 15), defaults)));
         return configs;
+    }
+
+    /** Uses the roster and the client certificate that the master on this host keeps current. */
+    private static ClientConfig ofLocalMaster(SettingsSection root) {
+        TlsDirectory files = new TlsDirectory(root.path("tls-directory"));
+        List<HostPort> masters = files.roster().masters().values().stream().map(MasterAddresses::admin).toList();
+        root.check(!masters.isEmpty(), "tls-directory", files.path(), "must belong to a master that has been started");
+        return new ClientConfig(masters, files.ca(), files.clientCertificate(), files.clientKey(), null);
     }
 
     private static ClientConfig read(SettingsSection section, List<HostPort> masters, ClientConfig defaults) {

@@ -95,7 +95,7 @@ public final class Hactl {
                     DnsCommand.class,
                     EndpointCommand.class,
                     ImportCommand.class),
-            new Category("Arbiter cluster", MasterCommand.class, BackupCommand.class),
+            new Category("Arbiter cluster", MasterCommand.class, TokenCommand.class, CertificateCommand.class, BackupCommand.class),
             new Category("Other commands", HelpCommand.class, VersionCommand.class, CompletionCommand.class));
 
     /** The output format. */

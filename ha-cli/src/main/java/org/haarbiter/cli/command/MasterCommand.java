@@ -107,7 +107,8 @@ final class MasterCommand extends ParentCommand {
             send(client, new AdminCommand.RemoveMaster(raftAddress, user(), reason()));
             if (client.isEncrypted() && !hactl().isMachineOutput()) {
                 out().println("Next: stop " + master
-                        + " and revoke its certificate, which still identifies a master. On the other"
+                        + " and revoke its certificate, which still identifies a master. If it was set up"
+                        + " with init or join, run 'hactl certificate revoke --master NAME --reason ...'. Otherwise, on the other"
                         + " masters and all agents, run:");
                 out().println(
                                 "  openssl x509 -noout -serial -in MASTER.crt >>FILE   (FILE: 'tls: {revoked-serials-file: FILE}' in their settings)");

@@ -23,6 +23,7 @@ import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.EnrollmentsView;
 import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MasterView;
@@ -528,6 +529,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
             return Backup.of(
                     "test", state.recentEvents().size(), 0, state.groups().size(), new StateCodec().state(state));
         });
+    }
+
+    @Override
+    public CompletableFuture<EnrollmentsView> enrollments(boolean local) {
+        return CompletableFuture.failedFuture(new AdminException(AdminException.Kind.NOT_FOUND, "no built-in CA"));
     }
 
     @Override

@@ -278,6 +278,38 @@ public sealed interface AdminCommand {
     /** Removes an endpoint group. */
     record RemoveEndpoints(String group, String actor, String reason) implements AdminOnly {}
 
+    /**
+     * Creates a join token, {@code ID.SECRET.PIN}. The client generates the ID and the secret, which it does not send.
+     *
+     * @param group the group that agents may join; null if and only if {@code master} is true
+     * @param id 8 hexadecimal digits
+     * @param hash the SHA-256 of the secret, which is 32 hexadecimal digits
+     * @param hosts the hosts that an agent may claim besides the address that it connects from; null for none
+     * @param durationMillis the lifetime, from one second to one day
+     */
+    record CreateToken(
+            @Nullable String group,
+            boolean master,
+            String id,
+            String hash,
+            @Nullable List<String> hosts,
+            long durationMillis,
+            String actor,
+            String reason)
+            implements AdminOnly {}
+
+    /** Revokes a join token. The certificates that were issued with it stay valid. */
+    record RevokeToken(String id, String actor, String reason) implements AdminOnly {}
+
+    /**
+     * Revokes the key of an agent or a removed master that has joined with a token, and frees its name.
+     *
+     * @param group null if {@code member} is a master's name
+     * @param force proceed even if certificates that the master has issued are still in use
+     */
+    record RevokeCertificate(@Nullable String group, String member, boolean force, String actor, String reason)
+            implements AdminOnly {}
+
     /** A command on one master, whose Raft address is the {@code member}. */
     sealed interface MasterScoped extends AdminOnly {
         /** The master's Raft address, {@code HOST:PORT}. */

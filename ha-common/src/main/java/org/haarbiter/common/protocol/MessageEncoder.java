@@ -18,6 +18,7 @@ import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.TargetRole;
@@ -47,6 +48,11 @@ public final class MessageEncoder {
     /** The response to a ping. */
     public static LinkFrame pong() {
         return PONG;
+    }
+
+    /** Encodes a roster. */
+    public static LinkFrame frame(Roster roster) {
+        return newFrame().setRoster(roster.toText()).build();
     }
 
     /** Encodes a full heartbeat. */

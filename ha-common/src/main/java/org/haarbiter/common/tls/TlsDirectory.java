@@ -19,6 +19,7 @@ import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.spec.ECGenParameterSpec;
 import java.util.Set;
+import java.util.TreeSet;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.settings.SettingsException;
 
@@ -78,13 +79,17 @@ public record TlsDirectory(Path path) {
         }
     }
 
-    /** Stores the roster unless the stored one is at least as new; returns whether it was stored. */
-    public boolean update(Roster roster) throws IOException {
-        boolean newer = roster.version() > roster().version();
-        if (newer) {
-            write(rosterFile(), roster.toText());
+    /**
+     * Stores the roster unless the stored one is at least as new. Revocations are never dropped, because masters that
+     * were restored from a backup may lack some.
+     */
+    public void update(Roster roster) throws IOException {
+        Roster stored = roster();
+        if (roster.version() > stored.version()) {
+            TreeSet<String> revoked = new TreeSet<>(stored.revokedKeys());
+            revoked.addAll(roster.revokedKeys());
+            write(rosterFile(), new Roster(roster.version(), roster.masters(), roster.removed(), revoked).toText());
         }
-        return newer;
     }
 
     /** Reads a key of this directory, which is first generated (P-256) if the file does not exist. */

@@ -5,6 +5,7 @@ import java.util.function.Supplier;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.MessageEncoder;
 import org.haarbiter.common.protocol.WireException;
@@ -19,6 +20,7 @@ public final class AgentConnection {
     private final Channel channel;
     private final ConflatingMailbox<Supplier<LinkFrame>> responses = new ConflatingMailbox<>(Supplier::get);
 
+    private final ConflatingMailbox<Roster> rosters = new ConflatingMailbox<>(MessageEncoder::frame);
     private volatile InboundThrottle throttle;
     private volatile CertificateNames names = CertificateNames.NONE;
     private volatile @Nullable IdentityRules rules;
@@ -54,6 +56,13 @@ public final class AgentConnection {
     /** Sends a peer lease response, in the same way as {@link #send(HeartbeatResponse)}. */
     public void send(PeerLeaseResponse response) {
         send(() -> MessageEncoder.frame(response));
+    }
+
+    /** Sends a roster without blocking. It replaces a pending roster, but no response. */
+    public void send(Roster roster) {
+        if (rosters.put(roster)) {
+            Frames.execute(channel.eventLoop(), this::flush);
+        }
     }
 
     private LinkFrame frame(HeartbeatResponse response) {
@@ -138,6 +147,7 @@ public final class AgentConnection {
 
     void flush() {
         responses.flush(channel);
+        rosters.flush(channel);
     }
 
     /** {@code agent connection 7 from 10.0.0.1:40312}. */

@@ -26,6 +26,8 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseRequest;
+import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.LinkFrame;
 import org.haarbiter.common.protocol.MessageDecoder;
@@ -462,6 +464,13 @@ public final class LinkClient implements AutoCloseable {
                     var response = MessageDecoder.response(frame.getPeerLeaseResponse());
                     onFrameReceived();
                     listener.onResponse(remote, response);
+                }
+                case ROSTER -> {
+                    try {
+                        listener.onRoster(Roster.parse(frame.getRoster()));
+                    } catch (IllegalArgumentException e) {
+                        throw new WireException("roster: " + TextSanitizer.sanitize(String.valueOf(e.getMessage())));
+                    }
                 }
                 case PONG -> {
                     baseHeartbeat = frame.getPong().getBaseMissing() ? null : baseHeartbeat;

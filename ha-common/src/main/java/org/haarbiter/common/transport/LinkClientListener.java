@@ -3,6 +3,7 @@ package org.haarbiter.common.transport;
 import org.haarbiter.common.model.HeartbeatResponse;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.Roster;
 
 /**
  * Receives the events of an agent's link to one master or to another agent of its group. Called on the event loop; must
@@ -23,4 +24,7 @@ public interface LinkClientListener {
      * display.
      */
     void onDisconnected(HostPort remote, String reason);
+
+    /** Delivers a roster, which may be outdated. Only a link to a master may act on it. */
+    default void onRoster(Roster roster) {}
 }

@@ -8,6 +8,7 @@ import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.EnrollmentsView;
 import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
@@ -74,6 +75,9 @@ public interface AdminBackend {
      */
     CompletableFuture<ReportView> report(
             @Nullable String group, @Nullable String site, long sinceMillis, boolean local);
+
+    /** The join tokens and issued certificates; fails with {@link AdminException.Kind#NOT_FOUND} without a built-in CA. */
+    CompletableFuture<EnrollmentsView> enrollments(boolean local);
 
     /** The masters. */
     CompletableFuture<MastersView> masters(boolean local);

@@ -12,6 +12,7 @@ import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.EnrollmentsView;
 import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MastersView;
@@ -165,6 +166,13 @@ final class RouteTable {
                     "Returns the status of another arbiter cluster. The cluster must be listed in `console.clusters`."
                             + " The response is always compressed with gzip.",
                     AdminHandlers::remoteCluster),
+            Route.get(
+                    "/v1/enrollments",
+                    Access.ADMIN,
+                    EnrollmentsView.class,
+                    "Returns the join tokens, without their secrets, and the certificates that the masters have issued.",
+                    (handlers, call) -> handlers.query(backend -> backend.enrollments(call.flag(LOCAL))),
+                    LOCAL),
             Route.get(
                     "/v1/backup",
                     Access.ADMIN,

@@ -573,4 +573,10 @@ public final class Arbiter {
                 nowNanos,
                 timestampMillis);
     }
+
+    /** Replaces the masters after one has joined or left. */
+    public void setMasters(QuorumTopology newMasters) {
+        liveness.setMasters(newMasters);
+        fleet.setMasters(newMasters);
+    }
 }

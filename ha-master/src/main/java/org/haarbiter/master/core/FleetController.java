@@ -154,4 +154,9 @@ final class FleetController {
             EndpointGroup group, String endpoint, long nowNanos) {
         return Collections.unmodifiableSortedMap(votes.checkResults(group, endpoint, nowNanos));
     }
+
+    /** Replaces the masters after one has joined or left. */
+    void setMasters(QuorumTopology newMasters) {
+        votes.setMasters(newMasters);
+    }
 }

@@ -252,4 +252,9 @@ public final class LivenessTracker {
         }
         return betterMaster;
     }
+
+    /** Replaces the masters after one has joined or left. */
+    void setMasters(QuorumTopology newMasters) {
+        massFailure.setMasters(newMasters);
+    }
 }

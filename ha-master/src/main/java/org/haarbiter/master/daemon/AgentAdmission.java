@@ -3,7 +3,9 @@ package org.haarbiter.master.daemon;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.Heartbeat;
@@ -12,6 +14,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.protocol.WireException;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
@@ -42,6 +45,10 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
 
     /** The problems of rejected heartbeats, by group and member, with the time of the last rejection. */
     private final ConcurrentSkipListMap<String, Rejection> rejections = new ConcurrentSkipListMap<>();
+
+    // Guarded by this.
+    private final Set<AgentConnection> agents = new HashSet<>();
+    private Roster roster = Roster.EMPTY;
 
     private record Rejection(String group, Problem problem, long nanos) {}
 
@@ -77,6 +84,18 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     @Override
     public void onConnected(AgentConnection agent) {
         LOG.info("{} connected", agent);
+        synchronized (this) {
+            agents.add(agent);
+            if (roster.version() > 0) {
+                agent.send(roster);
+            }
+        }
+    }
+
+    /** Sends the roster to every agent that is connected or connects later. Does not block. */
+    synchronized void announce(Roster newRoster) {
+        roster = newRoster;
+        agents.forEach(agent -> agent.send(newRoster));
     }
 
     @Override
@@ -101,6 +120,9 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
     @Override
     public void onDisconnected(AgentConnection agent) {
         LOG.info("{} disconnected", agent);
+        synchronized (this) {
+            agents.remove(agent);
+        }
     }
 
     /**

@@ -10,6 +10,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.codec.StateCodec;
@@ -122,7 +123,7 @@ final class DisasterRecovery {
 
     private List<HostPort> masters() {
         return settings.masters().values().stream()
-                .map(MasterSettings.Addresses::raft)
+                .map(MasterAddresses::raft)
                 .toList();
     }
 

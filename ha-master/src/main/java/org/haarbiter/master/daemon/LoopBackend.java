@@ -24,6 +24,7 @@ import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
 import org.haarbiter.common.api.EndpointsView;
+import org.haarbiter.common.api.EnrollmentsView;
 import org.haarbiter.common.api.GroupHistoryView;
 import org.haarbiter.common.api.GroupSummary;
 import org.haarbiter.common.api.GroupView;
@@ -36,6 +37,7 @@ import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
@@ -55,6 +57,7 @@ import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.dns.DnsPublisher;
 import org.haarbiter.master.loop.MasterLoop;
+import org.haarbiter.master.pki.JoinServer;
 import org.haarbiter.master.raft.NotLeaderException;
 import org.jspecify.annotations.Nullable;
 
@@ -424,6 +427,18 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     @Override
+    public CompletableFuture<EnrollmentsView> enrollments(boolean local) {
+        JoinServer joinServer = node.joinServer();
+        if (joinServer == null) {
+            return CompletableFuture.failedFuture(new AdminException(
+                    AdminException.Kind.NOT_FOUND,
+                    "this master issues no certificates (it must be set up with 'ha-master init' or 'ha-master join')"));
+        }
+        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> arbiter.state().enrollments())
+                .thenApplyAsync(joinServer::view, viewExecutor);
+    }
+
+    @Override
     public CompletableFuture<MastersView> masters(boolean local) {
         return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> Views.masters(masterInfo));
     }
@@ -482,8 +497,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     private AdminException notLeader(@Nullable HostPort leader) {
-        MasterSettings.Addresses addresses =
-                leader == null ? null : settings.masters().get(settings.nameOf(leader));
+        MasterAddresses addresses =
+                leader == null ? null : node.settings().masters().get(node.settings().nameOf(leader));
         return AdminException.notLeader(addresses == null ? null : addresses.admin());
     }
 
@@ -492,8 +507,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
         String leaderName = "";
         List<MasterView> masters = new ArrayList<>();
         for (HostPort member : node.log().members()) {
-            String name = settings.nameOf(member);
-            MasterSettings.Addresses addresses = settings.masters().get(name);
+            String name = node.settings().nameOf(member);
+            MasterAddresses addresses = node.settings().masters().get(name);
             boolean isLeader = member.equals(leader);
             if (isLeader) {
                 leaderName = name;

@@ -2,6 +2,8 @@ package org.haarbiter.master.daemon;
 
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
@@ -29,9 +31,12 @@ import org.slf4j.LoggerFactory;
 public final class MasterMain {
     private static final String USAGE = """
             Usage: ha-master [COMMAND] --config FILE
+                   ha-master init | join [OPTION...]
             A member of the Raft quorum that decides on failovers. Without a command, runs the master.
 
             Commands:
+              init             Create an arbiter cluster with a CA on this host, and start it. See 'ha-master init --help'.
+              join HOST:PORT   Add this host to an arbiter cluster. See 'ha-master join --help'.
               check            Validate the settings, the TLS files and the data directory's format version. Changes nothing.
               help             Show this help.
               version          Print the version.
@@ -60,6 +65,13 @@ public final class MasterMain {
 
     /** Runs the master; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
+        if (MasterSetup.handles(arguments)) {
+            Logging.configure();
+            System.exit(MasterSetup.run(
+                    new PrintWriter(System.out, true, StandardCharsets.UTF_8),
+                    new PrintWriter(System.err, true, StandardCharsets.UTF_8),
+                    arguments));
+        }
         Invocation invocation = new DaemonCommandLine(
                         "ha-master",
                         USAGE,
@@ -105,12 +117,11 @@ public final class MasterMain {
             System.out.println(run.config() + ": no errors");
             return 0;
         }
-        return run(settings);
+        return run(settings, run.config());
     }
 
     private static int runOffline(MasterSettings settings, String command, @Nullable Path backup, boolean dryRun) {
-        String operator = System.getenv().getOrDefault("SUDO_USER", System.getProperty("user.name"));
-        DisasterRecovery recovery = new DisasterRecovery(settings, operator, System.out);
+        DisasterRecovery recovery = new DisasterRecovery(settings, operator(), System.out);
         try {
             if (backup != null) {
                 recovery.restore(backup, dryRun);
@@ -128,7 +139,7 @@ public final class MasterMain {
         }
     }
 
-    private static int run(MasterSettings settings) throws InterruptedException {
+    private static int run(MasterSettings settings, Path settingsFile) throws InterruptedException {
         Logger log = LoggerFactory.getLogger(MasterMain.class);
         CompletableFuture<Integer> exitCode = new CompletableFuture<>();
         SystemdNotifier systemd =
@@ -137,6 +148,7 @@ public final class MasterMain {
         try {
             node = new MasterNode(
                     settings,
+                    settingsFile,
                     openDnsProvider(settings),
                     CollectorRegistry.defaultRegistry,
                     systemd,
@@ -179,5 +191,10 @@ public final class MasterMain {
     private static @Nullable DnsProvider openDnsProvider(MasterSettings settings) {
         MasterSettings.Dns dnsSettings = settings.dns();
         return dnsSettings == null ? null : dnsSettings.provider().open();
+    }
+
+    /** The user who runs the command, for the audit log. */
+    static String operator() {
+        return System.getenv().getOrDefault("SUDO_USER", System.getProperty("user.name"));
     }
 }

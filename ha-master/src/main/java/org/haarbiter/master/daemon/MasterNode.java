@@ -4,7 +4,9 @@ import io.netty.util.concurrent.DefaultThreadFactory;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -25,8 +27,11 @@ import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.os.Niceness;
 import org.haarbiter.common.protocol.LivenessRequest;
@@ -39,6 +44,7 @@ import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateMetrics;
 import org.haarbiter.common.tls.CertificateReloader;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.master.admin.AdminServer;
@@ -61,6 +67,10 @@ import org.haarbiter.master.endpoints.EndpointVoteCollector;
 import org.haarbiter.master.hooks.HookRunner;
 import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.master.loop.Warmup;
+import org.haarbiter.master.pki.CaMaintenance;
+import org.haarbiter.master.pki.CertificateAuthority;
+import org.haarbiter.master.pki.EnrollmentService;
+import org.haarbiter.master.pki.JoinServer;
 import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.raft.PeerProblemPoller;
 import org.haarbiter.master.raft.PeerTls;
@@ -89,7 +99,13 @@ public final class MasterNode implements AutoCloseable {
         void onFatalError(String message, Throwable cause);
     }
 
-    private final MasterSettings settings;
+    /** Replaced on the loop's thread when the roster changes. */
+    private volatile MasterSettings settings;
+
+    private final @Nullable Path settingsFile;
+    private volatile Roster roster;
+    private volatile @Nullable JoinServer joinServer;
+    private volatile @Nullable CaMaintenance caMaintenance;
     private final FatalErrorListener fatalErrors;
     private final SystemdNotifier systemd;
     private final StateCodec codec = new StateCodec();
@@ -129,17 +145,22 @@ public final class MasterNode implements AutoCloseable {
     /**
      * Creates the components; nothing runs before {@link #start}.
      *
+     * @param settingsFile the source of the settings, which joining masters copy; null if they were built in code
      * @param dnsProvider the DNS provider; null for none. It is closed with this node
      * @param systemd receives watchdog pings from the decision thread
      */
     public MasterNode(
             MasterSettings settings,
+            @Nullable Path settingsFile,
             @Nullable DnsProvider dnsProvider,
             CollectorRegistry registry,
             SystemdNotifier systemd,
             FatalErrorListener fatalErrors)
             throws IOException {
         this.settings = settings;
+        this.settingsFile = settingsFile;
+        TlsDirectory tlsDirectory = settings.tlsDirectory();
+        this.roster = tlsDirectory == null ? Roster.EMPTY : tlsDirectory.roster();
         this.fatalErrors = fatalErrors;
         this.systemd = systemd;
         this.registry = registry;
@@ -183,9 +204,9 @@ public final class MasterNode implements AutoCloseable {
             registry.register(new CertificateMetrics(tls));
         }
         this.log = new JraftNode(raftSettings(settings, tls), loop);
-        this.peerProblems = new PeerProblemPoller(log, settings::nameOf);
-        this.membership = new RaftMembershipService(settings, loop, log);
-        this.peers = new PeerGateway(settings, log, membership);
+        this.peerProblems = new PeerProblemPoller(log, master -> settings().nameOf(master));
+        this.membership = new RaftMembershipService(this::settings, loop, log);
+        this.peers = new PeerGateway(this::settings, log, membership);
         this.backups = new BackupScheduler(
                 settings.storage().backups(), () -> backup(false), metrics::setLastBackupTime, Ticker.SYSTEM);
         this.dns = new DnsManager(settings, dnsProvider, loop, log, metrics, registry);
@@ -220,6 +241,7 @@ public final class MasterNode implements AutoCloseable {
         if (adminServer != null) {
             ports.add(adminServer.limits());
         }
+        Stream.ofNullable(joinServer).map(JoinServer::limits).forEach(ports::add);
         return ports;
     }
 
@@ -231,7 +253,7 @@ public final class MasterNode implements AutoCloseable {
                         settings.join()
                                 ? List.of()
                                 : settings.masters().values().stream()
-                                        .map(MasterSettings.Addresses::raft)
+                                        .map(MasterAddresses::raft)
                                         .toList(),
                         settings.storage().dataDirectory())
                 // The jitter scales with the timeout: too little causes split votes, too much causes long outages.
@@ -251,6 +273,7 @@ public final class MasterNode implements AutoCloseable {
             certReloader = new CertificateReloader(tls);
         }
         startWarmup();
+        admission.announce(roster);
         loop.start();
         log.setLivenessHandler(this::reportLiveness);
         log.setEndpointsHandler(request -> endpointChecker.report().thenApply(EndpointReportCodec::toResponse));
@@ -263,6 +286,7 @@ public final class MasterNode implements AutoCloseable {
             sentinel.start();
         }
         dns.start(descriptors.smallPortConnections());
+        startCa();
         HostPort address = settings.self().admin();
         LoopBackend loopBackend = new LoopBackend(this, settings, membership);
         backend = loopBackend;
@@ -276,6 +300,58 @@ public final class MasterNode implements AutoCloseable {
                 settings.console());
         adminServer.limits().restrictTo(descriptors.smallPortConnections());
         admin = adminServer;
+    }
+
+    private void startCa() throws IOException {
+        TlsDirectory directory = settings.tlsDirectory();
+        if (tls == null || directory == null || settingsFile == null) {
+            return;
+        }
+        CertificateAuthority ca = new CertificateAuthority(directory, settings.clusterId(), Clock.systemUTC());
+        EnrollmentService service = new EnrollmentService(
+                ca,
+                tls,
+                loop,
+                log,
+                Files.readString(settingsFile),
+                master -> membership.add("arbiter", "it has joined with a token", master));
+        JoinServer server = new JoinServer(settings.self(), tls, ca, service, log, () -> roster);
+        server.limits().restrictTo(descriptors.smallPortConnections());
+        joinServer = server;
+        caMaintenance = new CaMaintenance(settings.name(), settings.self(), tls, ca, service, log);
+    }
+
+    /** Passes a newer roster to everything that knows the masters. Runs on the loop's thread. */
+    private void onRoster(Roster newRoster) {
+        if (newRoster.version() <= roster.version()) {
+            return;
+        }
+        roster = newRoster;
+        MasterSettings current = settings.withRoster(newRoster);
+        settings = current;
+        loop.setMasters(current.quorum());
+        endpointVotes.setMasters(current.quorum());
+        admission.announce(newRoster);
+        SentinelSettings sentinelSettings = current.sentinel();
+        if (sentinel != null && sentinelSettings != null) {
+            sentinel.setMasters(sentinelSettings);
+        }
+    }
+
+    /** The settings, with the current masters. Thread-safe. */
+    MasterSettings settings() {
+        return settings;
+    }
+
+    /** The join port; null if this master issues no certificates. */
+    @Nullable
+    JoinServer joinServer() {
+        return joinServer;
+    }
+
+    private @Nullable Problem caProblem() {
+        CaMaintenance maintenance = caMaintenance;
+        return maintenance == null ? null : maintenance.problem();
     }
 
     private static Authorizer createAuthorizer(MasterSettings settings) {
@@ -417,6 +493,7 @@ public final class MasterNode implements AutoCloseable {
                         authorizer.problem(),
                         descriptors.problem(),
                         log.diskProblem(),
+                        caProblem(),
                         log.emptyLogProblem(),
                         backups.problem())
                 .filter(Objects::nonNull)
@@ -425,8 +502,10 @@ public final class MasterNode implements AutoCloseable {
         if (reloader != null) {
             problems.addAll(reloader.problems());
         }
-        // Without TLS, the operator has chosen to trust the network.
-        if (settings.security().tls() != null) {
+        // Without TLS, the operator has chosen to trust the network. Without Redis groups the port reveals no server.
+        if (settings.security().tls() != null
+                && loop.state().groups().values().stream()
+                        .anyMatch(group -> group.positionKind() == PositionKind.REPLICATION_OFFSET)) {
             Stream.ofNullable(sentinelAccessProblem(settings)).forEach(problems::add);
         }
         problems.replaceAll(problem -> problem.withSubject(settings.name()));
@@ -441,6 +520,7 @@ public final class MasterNode implements AutoCloseable {
         CertificateReloader reloader = certReloader;
         return Stream.of(
                         log.diskProblem(),
+                        caProblem(),
                         descriptors.problem(),
                         backups.problem(),
                         reloader == null ? null : reloader.expiry())
@@ -497,6 +577,7 @@ public final class MasterNode implements AutoCloseable {
         public void onApplied(ClusterState before, ClusterState after) {
             metrics.onApplied(before, after, MasterLoop.newEvents(before, after), isLeader);
             audit.offer(after.recentEvents());
+            onRoster(after.enrollments().roster());
             admission.onApplied(before, after);
             dns.onApplied(after);
             if (!before.endpoints().equals(after.endpoints())) {
@@ -581,6 +662,8 @@ public final class MasterNode implements AutoCloseable {
         if (backend != null) {
             backend.close();
         }
+        Stream.ofNullable(caMaintenance).forEach(CaMaintenance::close);
+        Stream.ofNullable(joinServer).forEach(JoinServer::close);
         backups.close();
         backupEncoder.shutdownNow();
         admission.close();

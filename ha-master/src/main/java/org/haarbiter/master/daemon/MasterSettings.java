@@ -13,6 +13,8 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.OwnerOnlyFile;
@@ -22,6 +24,7 @@ import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.DnsProvider;
 import org.haarbiter.dns.DnsSettings;
@@ -67,7 +70,7 @@ import org.jspecify.annotations.Nullable;
 public record MasterSettings(
         String clusterId,
         String name,
-        SortedMap<String, Addresses> masters,
+        SortedMap<String, MasterAddresses> masters,
         boolean join,
         Storage storage,
         Timing timing,
@@ -147,22 +150,6 @@ public record MasterSettings(
             @Nullable AccessSettings access) {}
 
     /**
-     * The addresses of one master.
-     *
-     * @param raft the address for the other masters
-     * @param agents the address for agents
-     * @param admin the address for {@code hactl} and Prometheus
-     * @param site the master's site; empty if unset
-     * @param sentinel the address for Redis Sentinel clients; null if the master has no Sentinel listener
-     */
-    public record Addresses(
-            HostPort raft,
-            HostPort agents,
-            HostPort admin,
-            String site,
-            @Nullable HostPort sentinel) {}
-
-    /**
      * The access rules of the admin port.
      *
      * @param certificates the roles, by a name in the certificate or by {@code OU=UNIT}
@@ -221,8 +208,8 @@ public record MasterSettings(
     }
 
     /** This master's own addresses. */
-    public Addresses self() {
-        Addresses found = masters.get(name);
+    public MasterAddresses self() {
+        MasterAddresses found = masters.get(name);
         if (found == null) {
             throw new IllegalStateException("master " + name + " is not among " + masters.keySet());
         }
@@ -231,7 +218,7 @@ public record MasterSettings(
 
     /** Returns the name of the master with this Raft address, or the address itself if the settings do not list it. */
     String nameOf(HostPort raft) {
-        for (Map.Entry<String, Addresses> master : masters.entrySet()) {
+        for (Map.Entry<String, MasterAddresses> master : masters.entrySet()) {
             if (master.getValue().raft().equals(raft)) {
                 return master.getKey();
             }
@@ -247,32 +234,51 @@ public record MasterSettings(
     }
 
     /**
-     * Reads the file.
+     * Reads the file, and the roster if the master has one.
      *
      * @throws SettingsException listing every error
      */
     public static MasterSettings read(Path file) {
-        return SettingsReader.file(file).read(MasterSettings::from);
+        MasterSettings settings = SettingsReader.file(file).read(MasterSettings::from);
+        TlsDirectory directory = settings.tlsDirectory();
+        return directory == null ? settings : settings.withRoster(directory.roster());
+    }
+
+    /** The directory of the built-in CA; null if this master issues no certificates. */
+    @Nullable
+    TlsDirectory tlsDirectory() {
+        return security.tls() == null ? null : security.tls().directory();
+    }
+
+    /**
+     * These settings with the other masters as the roster lists them. So a master that has lost its log knows that it is
+     * not alone, and one that is not a voter waits to be added; neither bootstraps a second arbiter cluster.
+     */
+    MasterSettings withRoster(Roster roster) {
+        TreeMap<String, MasterAddresses> all = new TreeMap<>(masters);
+        all.values().removeIf(master -> roster.removed().containsValue(master.agents()));
+        all.putAll(roster.masters());
+        all.put(name, self());
+        boolean waits = join || (roster.version() > 0 && !roster.masters().containsKey(name));
+        return new MasterSettings(
+                clusterId, name, all, waits, storage, timing, decisions, dns, security, hooks, console, log);
     }
 
     static MasterSettings from(SettingsSection root) {
         String name = root.name("name");
-        TreeMap<String, Addresses> masters = new TreeMap<>();
+        TreeMap<String, MasterAddresses> masters = new TreeMap<>();
         List<HostPort> seen = new ArrayList<>();
         for (Map.Entry<String, SettingsSection> master :
                 root.sectionMap("masters").entrySet()) {
             SettingsSection section = master.getValue();
-            Addresses addresses = new Addresses(
+            MasterAddresses addresses = new MasterAddresses(
                     section.hostPort("raft"),
                     section.hostPort("agents"),
                     section.hostPort("admin"),
                     section.name("site", ""),
-                    section.has("sentinel") ? section.hostPort("sentinel") : null);
-            List<HostPort> all = new ArrayList<>(List.of(addresses.raft(), addresses.agents(), addresses.admin()));
-            if (addresses.sentinel() != null) {
-                all.add(addresses.sentinel());
-            }
-            for (HostPort endpoint : all) {
+                    section.has("sentinel") ? section.hostPort("sentinel") : null,
+                    section.has("join") ? section.hostPort("join") : null);
+            for (HostPort endpoint : addresses.all()) {
                 section.check(!seen.contains(endpoint), "raft", endpoint, "each address must be unique within masters");
                 seen.add(endpoint);
             }
@@ -300,6 +306,12 @@ public record MasterSettings(
                 "access",
                 "missing",
                 "must assign roles when 'tls' is set, such as access: {certificates: {alice: admin}}");
+        MasterAddresses self = masters.get(name);
+        root.check(
+                self == null || (self.join() != null) == tls.has("directory"),
+                "masters",
+                name,
+                "must have a 'join' address if and only if tls.directory is set");
         return new MasterSettings(
                 root.name("cluster-id"),
                 name,
@@ -366,7 +378,7 @@ public record MasterSettings(
     }
 
     private static @Nullable AccessSettings access(
-            SettingsSection section, boolean encrypted, @Nullable Addresses self) {
+            SettingsSection section, boolean encrypted, @Nullable MasterAddresses self) {
         if (!section.isPresent()) {
             return null;
         }

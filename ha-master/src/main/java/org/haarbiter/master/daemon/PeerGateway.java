@@ -3,7 +3,9 @@ package org.haarbiter.master.daemon;
 import java.time.Duration;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.master.codec.EndpointReportCodec;
 import org.haarbiter.master.codec.PeerLivenessCodec;
 import org.haarbiter.master.core.observed.EndpointReport;
@@ -18,16 +20,16 @@ import org.slf4j.LoggerFactory;
 final class PeerGateway implements MasterLoop.PeerMasters {
     private static final Logger LOG = LoggerFactory.getLogger(PeerGateway.class);
 
-    private final MasterSettings settings;
+    private final Supplier<MasterSettings> settings;
     private final JraftNode log;
     private final RaftMembershipService membership;
     private final Duration timeout;
 
-    PeerGateway(MasterSettings settings, JraftNode log, RaftMembershipService membership) {
+    PeerGateway(Supplier<MasterSettings> settings, JraftNode log, RaftMembershipService membership) {
         this.settings = settings;
         this.log = log;
         this.membership = membership;
-        this.timeout = Duration.ofMillis(settings.timing().heartbeatTimeoutMillis());
+        this.timeout = Duration.ofMillis(settings.get().timing().heartbeatTimeoutMillis());
     }
 
     @Override
@@ -41,7 +43,7 @@ final class PeerGateway implements MasterLoop.PeerMasters {
         membership
                 .transferLeadership(
                         "arbiter",
-                        master + " receives heartbeats from members that are unreachable from " + settings.name(),
+                        master + " receives heartbeats from members that are unreachable from " + settings.get().name(),
                         raftAddress(master))
                 .thenAccept(result -> {
                     if (!result.accepted()) {
@@ -55,7 +57,7 @@ final class PeerGateway implements MasterLoop.PeerMasters {
     }
 
     private HostPort raftAddress(String master) {
-        MasterSettings.Addresses addresses = settings.masters().get(master);
+        MasterAddresses addresses = settings.get().masters().get(master);
         if (addresses == null) {
             throw new IllegalArgumentException("no master '" + master + "' in the settings");
         }

@@ -16,11 +16,11 @@ import org.slf4j.LoggerFactory;
 final class RaftMembershipService {
     private static final Logger LOG = LoggerFactory.getLogger(RaftMembershipService.class);
 
-    private final MasterSettings settings;
+    private final Supplier<MasterSettings> settings;
     private final MasterLoop loop;
     private final ReplicatedLog log;
 
-    RaftMembershipService(MasterSettings settings, MasterLoop loop, ReplicatedLog log) {
+    RaftMembershipService(Supplier<MasterSettings> settings, MasterLoop loop, ReplicatedLog log) {
         this.settings = settings;
         this.loop = loop;
         this.log = log;
@@ -33,7 +33,7 @@ final class RaftMembershipService {
 
     /** Removes a voter, possibly this master. Never fails: a rejection is returned as a result. */
     CompletableFuture<CommandResult> remove(String actor, String reason, HostPort master) {
-        return master.equals(settings.self().raft())
+        return master.equals(settings.get().self().raft())
                 ? recordBefore(
                         actor,
                         reason,
@@ -113,7 +113,7 @@ final class RaftMembershipService {
 
     private CompletableFuture<Long> record(
             String actor, String reason, HostPort master, MasterChange change, String problem) {
-        String name = settings.nameOf(master);
+        String name = settings.get().nameOf(master);
         String displayName = name.equals(master.toString()) ? name : name + " (" + master + ")";
         return loop.commit(timestampMillis ->
                 new FleetEntries.MasterChanged(displayName, change, problem, actor, reason, timestampMillis));

@@ -35,6 +35,9 @@ import org.slf4j.LoggerFactory;
 public final class ZoneBuilder {
     private static final Logger LOG = LoggerFactory.getLogger(ZoneBuilder.class);
 
+    /** A name server of this name resolves to the masters in the roster, whatever address the settings give it. */
+    public static final String ALL_MASTERS = "masters";
+
     /** The SOA refresh: how soon a secondary that misses a NOTIFY polls for changes. */
     private static final int REFRESH_SECONDS = 60;
 
@@ -115,6 +118,14 @@ public final class ZoneBuilder {
         putEndpoints(state, builder);
         if (!state.records().equals(previous.records())) {
             putStaticRecords(state, builder);
+        }
+        List<String> masters = state.enrollments().roster().masters().values().stream()
+                .filter(master -> master.agents().numeric())
+                .map(master -> master.agents().host())
+                .distinct()
+                .toList();
+        if (!masters.isEmpty() && contents.nameServers().contains(ALL_MASTERS)) {
+            builder.put(ALL_MASTERS, addressSets(masters, APEX_TTL_SECONDS, new TreeMap<>()));
         }
         previous = state;
         contents = builder.build();

@@ -26,7 +26,7 @@ public final class EndpointVoteCollector {
      */
     private static final int ROUNDS_PER_TIMEOUT = 2;
 
-    private final QuorumTopology masters;
+    private QuorumTopology masters;
     private final long intervalNanos;
     private final Supplier<CompletableFuture<EndpointReport>> localReport;
     private final Function<String, CompletableFuture<EndpointReport>> peerReport;
@@ -81,5 +81,10 @@ public final class EndpointVoteCollector {
                                 "master {} did not report its endpoint check results: {}", master, failure.toString());
                     }
                 });
+    }
+
+    /** Replaces the masters after one has joined or left. Call on the loop's thread. */
+    public void setMasters(QuorumTopology newMasters) {
+        masters = newMasters;
     }
 }

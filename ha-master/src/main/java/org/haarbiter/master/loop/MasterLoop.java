@@ -127,7 +127,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private final LongSupplier wallClock;
     private final Intervals intervals;
     private final Observer observer;
-    private final QuorumTopology masters;
+    private QuorumTopology masters;
     private final TreeSet<String> pendingQueries = new TreeSet<>();
     private final BlockingQueue<Runnable> inbox = new ArrayBlockingQueue<>(INBOX_CAPACITY);
     private final ReadQueue reads;
@@ -675,5 +675,11 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     public void close() {
         closed = true;
         thread.interrupt();
+    }
+
+    /** Replaces the masters after one has joined or left. Call on the loop's thread. */
+    public void setMasters(QuorumTopology newMasters) {
+        masters = newMasters;
+        arbiter.setMasters(newMasters);
     }
 }

@@ -71,7 +71,7 @@ public final class SentinelServer implements AutoCloseable {
     private static final int MAX_OUTPUT_BYTES = 32 << 20;
 
     private final HostPort bindAddress;
-    private final SentinelCommandHandler.ServerInfo serverInfo;
+    private volatile SentinelCommandHandler.ServerInfo serverInfo;
     private final SentinelCommandHandler.GroupSource groups;
     private final ReadIndexBarrier barrier;
     private final EventLoopGroup loops = new MultiThreadIoEventLoopGroup(
@@ -309,5 +309,10 @@ public final class SentinelServer implements AutoCloseable {
             }
             context.close();
         }
+    }
+
+    /** Replaces the masters that new connections are told about. */
+    public void setMasters(SentinelSettings newSettings) {
+        serverInfo = newSettings.serverInfo();
     }
 }

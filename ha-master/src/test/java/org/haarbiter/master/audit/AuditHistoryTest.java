@@ -16,6 +16,7 @@ import java.util.zip.GZIPOutputStream;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Enrollments;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -49,7 +50,8 @@ class AuditHistoryTest {
                 0,
                 LongStream.rangeClosed(from, to)
                         .mapToObj(AuditHistoryTest::event)
-                        .toList());
+                        .toList(),
+                Enrollments.NONE);
     }
 
     @Test

@@ -21,6 +21,7 @@ import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.common.settings.Timing;
@@ -66,7 +67,7 @@ final class MemoryArbiter implements AutoCloseable {
     final List<String> errors = new CopyOnWriteArrayList<>();
     private final Path directory;
     private final Timing timing;
-    private final TreeMap<String, MasterSettings.Addresses> addresses = new TreeMap<>();
+    private final TreeMap<String, MasterAddresses> addresses = new TreeMap<>();
     private final TreeMap<String, MasterNode> masters = new TreeMap<>();
     private final TreeMap<String, AgentNode> agents = new TreeMap<>();
     private final TreeMap<String, CollectorRegistry> registries = new TreeMap<>();
@@ -91,7 +92,7 @@ final class MemoryArbiter implements AutoCloseable {
         for (int i = 1; i <= masterCount; i++) {
             addresses.put(
                     "m" + i,
-                    new MasterSettings.Addresses(freeAddress(), freeAddress(), freeAddress(), "", freeAddress()));
+                    new MasterAddresses(freeAddress(), freeAddress(), freeAddress(), "", freeAddress(), null));
         }
     }
 
@@ -142,7 +143,7 @@ final class MemoryArbiter implements AutoCloseable {
                 LogSettings.DEFAULTS);
         CollectorRegistry registry = new CollectorRegistry();
         registries.put(name, registry);
-        MasterNode node = new MasterNode(settings, dns, registry, SystemdNotifier.none(), (message, cause) -> {
+        MasterNode node = new MasterNode(settings, null, dns, registry, SystemdNotifier.none(), (message, cause) -> {
             cause.printStackTrace();
             errors.add(message + ": " + cause);
         });
@@ -202,7 +203,7 @@ final class MemoryArbiter implements AutoCloseable {
                         0,
                         directory.resolve("agent-" + name),
                         addresses.values().stream()
-                                .map(MasterSettings.Addresses::agents)
+                                .map(MasterAddresses::agents)
                                 .toList(),
                         tlsSettings == null ? null : TlsContext.load(tlsSettings),
                         WatchdogReporter.none()));
@@ -286,8 +287,8 @@ final class MemoryArbiter implements AutoCloseable {
         return group == null ? "" : group.primary();
     }
 
-    MasterSettings.Addresses addresses(String master) {
-        MasterSettings.Addresses found = addresses.get(master);
+    MasterAddresses addresses(String master) {
+        MasterAddresses found = addresses.get(master);
         if (found == null) {
             throw new IllegalArgumentException("no master " + master);
         }

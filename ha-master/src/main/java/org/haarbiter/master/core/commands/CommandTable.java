@@ -75,6 +75,10 @@ public final class CommandTable {
                     AdminCommand.RaiseSerial.class,
                     (state, command, millis) -> DnsCommands.raiseSerial(command, millis)),
             onState(AdminCommand.SetEndpoints.class, EndpointCommands::set).checking(CommandArguments::endpointGroup),
+            onState(AdminCommand.CreateToken.class, EnrollmentCommands::createToken)
+                    .checking(EnrollmentCommands::checkToken),
+            onState(AdminCommand.RevokeToken.class, EnrollmentCommands::revokeToken),
+            onState(AdminCommand.RevokeCertificate.class, EnrollmentCommands::revokeCertificate),
             onState(AdminCommand.RemoveEndpoints.class, EndpointCommands::remove),
             override(AdminCommand.DrainEndpoint.class, EndpointCommands.Action.DRAIN),
             override(AdminCommand.UndrainEndpoint.class, EndpointCommands.Action.UNDRAIN),

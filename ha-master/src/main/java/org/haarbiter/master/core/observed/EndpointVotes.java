@@ -26,7 +26,7 @@ public final class EndpointVotes {
 
     private record Vote(EndpointReport report, long requestedNanos) {}
 
-    private final QuorumTopology masters;
+    private QuorumTopology masters;
     private final long voteTtlNanos;
     private final TreeMap<String, Vote> votes = new TreeMap<>();
 
@@ -125,5 +125,11 @@ public final class EndpointVotes {
         return healthy.size() < quorum() || currentHealth == CheckedEndpoint.Health.HEALTHY
                 ? null
                 : new EndpointGroup.HealthVerdict(true, String.join("; ", healthy));
+    }
+
+    /** Replaces the masters after one has joined or left. */
+    public void setMasters(QuorumTopology newMasters) {
+        masters = newMasters;
+        votes.keySet().retainAll(voters());
     }
 }

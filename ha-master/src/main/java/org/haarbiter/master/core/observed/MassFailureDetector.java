@@ -18,7 +18,7 @@ public final class MassFailureDetector {
     private record PeerResponse(PeerLivenessReport livenessReport, long requestedNanos, long respondedNanos) {}
 
     private final Timeouts timeouts;
-    private final QuorumTopology masters;
+    private QuorumTopology masters;
     private final TreeMap<String, PeerResponse> responses = new TreeMap<>();
     private SortedSet<MemberName> unreachable = Collections.emptySortedSet();
     private int reachableCount;
@@ -148,5 +148,10 @@ public final class MassFailureDetector {
 
     private long heartbeatTimeoutNanos() {
         return Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+    }
+
+    /** Replaces the masters after one has joined or left. */
+    public void setMasters(QuorumTopology newMasters) {
+        masters = newMasters;
     }
 }

@@ -27,6 +27,7 @@ import org.pcollections.TreePMap;
  * @param dnsIndex the log index of the latest entry that may have changed DNS records; 0 before the first. It runs
  *     ahead of the log once an operator has {@linkplain DnsEntries.SerialRaised raised} it
  * @param recentEvents the latest audit events, oldest first, at most {@link #MAX_RECENT_EVENTS}
+ * @param enrollments the join tokens, the issued certificates and the roster
  */
 public record ClusterState(
         SortedMap<String, Group> groups,
@@ -38,7 +39,8 @@ public record ClusterState(
         SortedMap<String, Long> removedEndpoints,
         SortedMap<String, GroupTombstone> tombstones,
         long dnsIndex,
-        List<AuditEvent> recentEvents) {
+        List<AuditEvent> recentEvents,
+        Enrollments enrollments) {
 
     /** The number of audit events kept in the state, so that a master restored from a snapshot has them. */
     public static final int MAX_RECENT_EVENTS = 2_000;
@@ -67,7 +69,8 @@ public record ClusterState(
                 new TreeMap<>(),
                 new TreeMap<>(),
                 0,
-                List.of());
+                List.of(),
+                Enrollments.NONE);
     }
 
     /** The group, or null. */
@@ -141,7 +144,8 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 sameDns ? dnsIndex : nextDnsIndex(event),
-                eventsWith(event));
+                eventsWith(event),
+                enrollments);
     }
 
     private long nextDnsIndex(AuditEvent event) {
@@ -170,7 +174,8 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 nextDnsIndex(event),
-                eventsWith(event));
+                eventsWith(event),
+                enrollments);
     }
 
     ClusterState withRecords(StaticRecords newRecords, AuditEvent event) {
@@ -190,7 +195,8 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 nextDnsIndex(event),
-                eventsWith(event));
+                eventsWith(event),
+                enrollments);
     }
 
     /** The state with these endpoint groups replacing those of the same names. */
@@ -235,7 +241,8 @@ public record ClusterState(
     private ClusterState withEndpoints(
             SortedMap<String, EndpointGroup> changed, SortedMap<String, Long> removed, long index, AuditEvent event) {
         return new ClusterState(
-                groups, registered, fleetPause, sites, records, changed, removed, tombstones, index, eventsWith(event));
+                groups, registered, fleetPause, sites, records, changed, removed, tombstones, index, eventsWith(event),
+                enrollments);
     }
 
     /** The state with this group adopted, and any registration or tombstone of its name removed. */
@@ -309,7 +316,8 @@ public record ClusterState(
                 removedEndpoints,
                 newTombstones,
                 index,
-                newEvents);
+                newEvents,
+                enrollments);
     }
 
     /** The deleted group whose traffic class of this name may still have DNS records; null if there is none. */
@@ -333,7 +341,8 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 dnsIndex,
-                eventsWith(event));
+                eventsWith(event),
+                enrollments);
     }
 
     ClusterState withoutRegistered(String group, AuditEvent event) {
@@ -352,7 +361,8 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 dnsIndex,
-                recentEvents);
+                recentEvents,
+                enrollments);
     }
 
     ClusterState withFleetPause(@Nullable Pause pause, AuditEvent event) {
@@ -366,7 +376,8 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 dnsIndex,
-                eventsWith(event));
+                eventsWith(event),
+                enrollments);
     }
 
     /** A site's pause and evacuation state; {@link SiteState#DEFAULT} if it has neither. */
@@ -391,7 +402,8 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 dnsIndex,
-                eventsWith(event));
+                eventsWith(event),
+                enrollments);
     }
 
     ClusterState withEvent(AuditEvent event) {
@@ -405,7 +417,24 @@ public record ClusterState(
                 removedEndpoints,
                 tombstones,
                 dnsIndex,
-                eventsWith(event));
+                eventsWith(event),
+                enrollments);
+    }
+
+    /** The roster is part of the embedded DNS server's zone, which lists the masters as name servers. */
+    ClusterState withEnrollments(Enrollments changed, AuditEvent event) {
+        return new ClusterState(
+                groups,
+                registered,
+                fleetPause,
+                sites,
+                records,
+                endpoints,
+                removedEndpoints,
+                tombstones,
+                changed.roster().equals(enrollments.roster()) ? dnsIndex : nextDnsIndex(event),
+                eventsWith(event),
+                changed);
     }
 
     private List<AuditEvent> eventsWith(AuditEvent event) {

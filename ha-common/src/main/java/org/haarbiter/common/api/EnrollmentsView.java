@@ -1,0 +1,38 @@
+package org.haarbiter.common.api;
+
+import java.util.List;
+
+/**
+ * The join tokens and certificates of the built-in CA.
+ *
+ * @param joinAddress the leader's join port
+ * @param pin the last part of every token, which identifies the CA
+ * @param tokens the tokens that have not expired
+ * @param certificates the latest certificate of each agent, and the intermediate CA of each master
+ */
+public record EnrollmentsView(String joinAddress, String pin, List<TokenInfo> tokens, List<CertificateInfo> certificates) {
+
+    /**
+     * A join token without its secret.
+     *
+     * @param id the first part of the token
+     * @param group the group that agents may join; empty for a token that joins masters
+     * @param hosts the hosts that an agent may claim besides the address that it connects from
+     * @param expiresAtMillis the end of its validity
+     * @param actor its creator
+     */
+    public record TokenInfo(String id, String group, List<String> hosts, long expiresAtMillis, String actor) {}
+
+    /**
+     * An issued certificate.
+     *
+     * @param group the agent's group; empty for a master
+     * @param name the name of the member or master
+     * @param hosts the holder's host names and IP addresses
+     * @param issuer the master whose intermediate CA has signed it; empty for any other CA
+     * @param expiresAtMillis the end of its validity
+     * @param revoked whether its key or an issuer's key is revoked
+     */
+    public record CertificateInfo(
+            String group, String name, List<String> hosts, String issuer, long expiresAtMillis, boolean revoked) {}
+}

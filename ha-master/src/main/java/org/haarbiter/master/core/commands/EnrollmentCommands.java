@@ -1,0 +1,97 @@
+package org.haarbiter.master.core.commands;
+
+import java.util.List;
+import java.util.Objects;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.master.core.rules.CommandOutcome;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.core.state.Enrollments;
+import org.jspecify.annotations.Nullable;
+
+/** Validates the commands on join tokens and certificates. */
+final class EnrollmentCommands {
+    private static final long MAX_TOKEN_MILLIS = 86_400_000;
+
+    private EnrollmentCommands() {}
+
+    static void checkToken(AdminCommand.CreateToken command) {
+        String group = command.group();
+        require(command.master() == (group == null), "group", group, "given if and only if master is false");
+        String groupError = group == null ? null : NameSyntax.groupNameError(group);
+        if (groupError != null) {
+            throw new InvalidCommandException("group", groupError);
+        }
+        require(command.id().matches("[0-9a-f]{8}"), "id", command.id(), "8 hexadecimal digits");
+        require(command.hash().matches("[0-9a-f]{64}"), "hash", "malformed", "64 hexadecimal digits");
+        long millis = command.durationMillis();
+        require(millis >= 1_000 && millis <= MAX_TOKEN_MILLIS, "durationMillis", millis, "one second to one day");
+        List<String> hosts = hosts(command);
+        require(
+                hosts.size() <= Enrollments.MAX_HOSTS && hosts.stream().allMatch(Enrollments.HOST.asMatchPredicate()),
+                "hosts",
+                hosts,
+                "at most " + Enrollments.MAX_HOSTS + " host names or IP addresses");
+    }
+
+    static CommandOutcome createToken(ClusterState state, AdminCommand.CreateToken command, long timestampMillis) {
+        if (state.enrollments().tokens().containsKey(command.id())) {
+            return CommandOutcome.rejected("token " + command.id() + " already exists");
+        }
+        Enrollments.Token token = new Enrollments.Token(
+                command.id(),
+                command.hash(),
+                Objects.requireNonNullElse(command.group(), ""),
+                hosts(command),
+                timestampMillis + command.durationMillis(),
+                command.actor());
+        return CommandOutcome.accepted(
+                new EnrollmentEntries.TokenCreated(token, command.reason(), timestampMillis),
+                "token " + token.id() + " is created");
+    }
+
+    static CommandOutcome revokeToken(ClusterState state, AdminCommand.RevokeToken command, long timestampMillis) {
+        return state.enrollments().tokens().containsKey(command.id())
+                ? CommandOutcome.accepted(
+                        new EnrollmentEntries.TokenRevoked(command.id(), command.actor(), command.reason(), timestampMillis),
+                        "token " + command.id() + " is revoked; certificates that were issued with it stay valid")
+                : CommandOutcome.rejected("no token '" + command.id() + "' (see hactl token list)");
+    }
+
+    static CommandOutcome revokeCertificate(
+            ClusterState state, AdminCommand.RevokeCertificate command, long timestampMillis) {
+        Enrollments enrollments = state.enrollments();
+        Enrollments.Holder holder = enrollments.holder(Objects.requireNonNullElse(command.group(), ""), command.member());
+        if (holder == null || enrollments.isRevoked(holder)) {
+            return CommandOutcome.rejected("'" + command.member() + "' has no valid certificate from the masters (see hactl"
+                    + " certificate list; revoke other certificates in tls.revoked-serials-file)");
+        }
+        if (holder.group().isEmpty() && enrollments.roster().masters().containsKey(holder.name())) {
+            return CommandOutcome.rejected(holder.label() + " is a voter (first run hactl master remove)");
+        }
+        List<String> dependents = enrollments.holders().values().stream()
+                .filter(other -> other.keyIds().indexOf(holder.keyId()) > 0 && !enrollments.isRevoked(other))
+                .map(Enrollments.Holder::label)
+                .toList();
+        if (!dependents.isEmpty() && !command.force()) {
+            return CommandOutcome.rejected("certificates that depend on " + holder.label() + " are still in use ("
+                    + dependents.size() + ", such as that of " + dependents.get(0)
+                    + "); wait for their renewal, or lock them out with --force");
+        }
+        return CommandOutcome.accepted(
+                new EnrollmentEntries.CertificateRevoked(
+                        holder.keyId(), holder.label(), command.actor(), command.reason(), timestampMillis),
+                "the key of " + holder.label() + " is revoked");
+    }
+
+    private static List<String> hosts(AdminCommand.CreateToken command) {
+        return Objects.requireNonNullElse(command.hosts(), List.of());
+    }
+
+    private static void require(boolean valid, String field, @Nullable Object value, String expected) {
+        if (!valid) {
+            throw new InvalidCommandException(field, value + " (must be " + expected + ")");
+        }
+    }
+}

@@ -1,0 +1,114 @@
+package org.haarbiter.master.core.state;
+
+import static org.haarbiter.master.core.state.Entries.details;
+import static org.haarbiter.master.core.state.Entries.event;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
+
+/** The log entries that change the {@link Enrollments}. They belong to no group, so they never delay a decision. */
+public final class EnrollmentEntries {
+    /** The entries of this file. */
+    sealed interface AtAnyEpoch extends LogEntry.AtAnyEpoch {}
+
+    /** An operator has created a join token. */
+    @LogEntry.Kind("token-created")
+    public record TokenCreated(Enrollments.Token token, String reason, long timestampMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            TreeMap<String, Enrollments.Token> tokens = new TreeMap<>(state.enrollments().tokens());
+            tokens.values().removeIf(each -> each.expiresAtMillis() <= timestampMillis);
+            if (tokens.putIfAbsent(token.id(), token) != null) {
+                return state;
+            }
+            String text = "token " + token.id() + " joins "
+                    + (token.group().isEmpty() ? "masters" : "agents of " + token.group()) + " until "
+                    + Instant.ofEpochSecond(token.expiresAtMillis() / 1_000) + ": " + reason;
+            return state.withEnrollments(
+                    state.enrollments().withTokens(tokens),
+                    event(index, this, 0, "token-created", token.actor(), text,
+                            details("token", token.id(), "hosts", String.join(", ", token.hosts()))));
+        }
+    }
+
+    /** An operator has revoked a join token. */
+    @LogEntry.Kind("token-revoked")
+    public record TokenRevoked(String id, String actor, String reason, long timestampMillis) implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Enrollments before = state.enrollments();
+            return state.withEnrollments(
+                    before.withTokens(ClusterState.persistent(before.tokens()).minus(id)),
+                    event(index, this, 0, "token-revoked", actor, "token " + id + ": " + reason, details("token", id)));
+        }
+    }
+
+    /**
+     * A master has signed a certificate, which it hands out only if this entry takes effect. The checks are repeated
+     * here because requests are handled concurrently.
+     *
+     * @param token the ID of the token; empty if the holder has authenticated with its previous certificate
+     * @param source the IP address of the request
+     */
+    @LogEntry.Kind("certificate-issued")
+    public record CertificateIssued(Enrollments.Holder holder, String token, String source, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Enrollments before = state.enrollments();
+            if (before.conflict(holder) != null || (!token.isEmpty() && !before.tokens().containsKey(token))) {
+                return state;
+            }
+            String text = holder.label() + " at " + String.join(", ", holder.hosts()) + " has a certificate until "
+                    + Instant.ofEpochMilli(holder.expiresAtMillis());
+            return state.withEnrollments(
+                    before.withHolder(holder),
+                    event(index, this, 0, "certificate-issued", token.isEmpty() ? "arbiter" : "token " + token, text,
+                            details("key", holder.keyId(), "source", source)));
+        }
+    }
+
+    /** An operator has revoked all certificates of a key. {@code holder} is for display. */
+    @LogEntry.Kind("certificate-revoked")
+    public record CertificateRevoked(String keyId, String holder, String actor, String reason, long timestampMillis)
+            implements AtAnyEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Enrollments before = state.enrollments();
+            TreeSet<String> revoked = new TreeSet<>(before.roster().revokedKeys());
+            revoked.add(keyId);
+            return state.withEnrollments(
+                    before.withRoster(before.roster().masters(), revoked, timestampMillis),
+                    event(index, this, 0, "certificate-revoked", actor, holder + ": " + reason, details("key", keyId)));
+        }
+    }
+
+    /** The leader has found that the roster differs from Raft's members, whose Raft addresses these are. */
+    @LogEntry.Kind("roster-changed")
+    public record RosterChanged(List<HostPort> members, long timestampMillis) implements AtAnyEpoch {
+        /** Copies the members. */
+        public RosterChanged {
+            members = List.copyOf(members);
+        }
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Enrollments before = state.enrollments();
+            SortedMap<String, MasterAddresses> voters = before.votersAmong(members);
+            if (voters.equals(before.roster().masters())) {
+                return state;
+            }
+            String text = "agents report to " + String.join(", ", voters.keySet());
+            return state.withEnrollments(
+                    before.withRoster(voters, before.roster().revokedKeys(), timestampMillis),
+                    event(index, this, 0, "roster-changed", "arbiter", text, details()));
+        }
+    }
+
+    private EnrollmentEntries() {}
+}

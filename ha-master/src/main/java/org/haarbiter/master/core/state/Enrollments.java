@@ -1,0 +1,172 @@
+package org.haarbiter.master.core.state;
+
+import java.util.Collection;
+import java.util.Collections;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.Roster;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replicated state of the built-in CA. It holds no secret. Immutable.
+ *
+ * @param tokens the join tokens, by ID; expired ones are dropped when the next one is created
+ * @param holders the agents and masters that have a certificate, by {@link Holder#id}
+ */
+public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Holder> holders, Roster roster) {
+    /** The state of an arbiter cluster that has issued nothing. */
+    public static final Enrollments NONE = new Enrollments(new TreeMap<>(), new TreeMap<>(), Roster.EMPTY);
+
+    /** Bounds what a stolen token can add to the state. */
+    public static final int MAX_HOLDERS_PER_GROUP = 64;
+
+    /** The most hosts in one token or certificate. */
+    public static final int MAX_HOSTS = 16;
+
+    /** Matches a host name without wildcards, or an IP address. */
+    public static final Pattern HOST = Pattern.compile("[A-Za-z0-9][A-Za-z0-9.-]{0,252}|[0-9A-Fa-f:]{2,39}");
+
+    /**
+     * A join token.
+     *
+     * @param hash the SHA-256 of its secret
+     * @param group the group that agents may join; empty for a token that joins masters
+     * @param hosts the hosts that an agent may claim besides the address that it connects from
+     */
+    public record Token(String id, String hash, String group, List<String> hosts, long expiresAtMillis, String actor) {
+        /** Copies the hosts. */
+        public Token {
+            hosts = List.copyOf(hosts);
+        }
+    }
+
+    /**
+     * An agent with its certificate, or a master with its intermediate CA.
+     *
+     * @param group empty for a master
+     * @param keyIds the holder's key ID, followed by those of its issuers below the root
+     * @param addresses a master's addresses; null for an agent
+     */
+    public record Holder(
+            String group,
+            String name,
+            List<String> keyIds,
+            List<String> hosts,
+            long expiresAtMillis,
+            @Nullable MasterAddresses addresses) {
+        /** Copies the lists. */
+        public Holder {
+            keyIds = List.copyOf(keyIds);
+            hosts = List.copyOf(hosts);
+        }
+
+        String id() {
+            return group + "/" + name;
+        }
+
+        /** The ID of the holder's own key. */
+        public String keyId() {
+            return keyIds.get(0);
+        }
+
+        /** The holder's name in messages. */
+        public String label() {
+            return group.isEmpty() ? "master " + name : "agent " + id();
+        }
+    }
+
+    /** Copies the collections. */
+    public Enrollments {
+        tokens = ClusterState.persistent(tokens);
+        holders = ClusterState.persistent(holders);
+    }
+
+    /** The agent of this name, or the master if the group is empty; null if it is not enrolled. */
+    public @Nullable Holder holder(String group, String name) {
+        return holders.get(group + "/" + name);
+    }
+
+    /** A group's agents, or the masters if the group is empty. */
+    public Collection<Holder> holdersOf(String group) {
+        return holders.subMap(group + "/", group + (char) ('/' + 1)).values();
+    }
+
+    /** Whether the holder's own key is revoked. */
+    public boolean isRevoked(Holder holder) {
+        return roster.revokedKeys().contains(holder.keyId());
+    }
+
+    /** Whether a master is enrolled and has never been a voter. */
+    public boolean isJoining(Holder master) {
+        return !roster.masters().containsKey(master.name()) && !roster.removed().containsKey(master.keyId());
+    }
+
+    /** The enrolled masters among these Raft members, by name. */
+    public SortedMap<String, MasterAddresses> votersAmong(List<HostPort> members) {
+        TreeMap<String, MasterAddresses> voters = new TreeMap<>();
+        for (Holder master : holdersOf("")) {
+            MasterAddresses addresses = master.addresses();
+            if (addresses != null && members.contains(addresses.raft()) && !isRevoked(master)) {
+                voters.put(master.name(), addresses);
+            }
+        }
+        return voters;
+    }
+
+    /** Why this holder must not get a certificate; null if it may. */
+    public @Nullable String conflict(Holder candidate) {
+        if (isRevoked(candidate)) {
+            return "this key is revoked; delete the TLS directory and join again";
+        }
+        MasterAddresses addresses = candidate.addresses();
+        for (Holder other : holders.values()) {
+            boolean sameName = other.name().equals(candidate.name()) && other.group().equals(candidate.group());
+            boolean sameKey = other.keyId().equals(candidate.keyId());
+            if (sameKey && !sameName) {
+                return "this key belongs to " + other.label() + "; join under that name, or delete the TLS directory";
+            }
+            boolean sameAddress = addresses != null
+                    && other.addresses() != null
+                    && !Collections.disjoint(addresses.all(), other.addresses().all());
+            if ((sameName || sameAddress) && !sameKey && !isRevoked(other)) {
+                return other.label() + " has already joined with " + (sameName ? "another key" : "this address")
+                        + "; to replace it, first run 'hactl certificate revoke "
+                        + (other.group().isEmpty() ? "--master" : other.group()) + " " + other.name() + " --reason ...'";
+            }
+        }
+        long others = holdersOf(candidate.group()).stream()
+                .filter(other -> !isRevoked(other) && !other.name().equals(candidate.name()))
+                .count();
+        return others < MAX_HOLDERS_PER_GROUP
+                ? null
+                : "the limit of " + MAX_HOLDERS_PER_GROUP + " certificates per group is reached; revoke unused ones";
+    }
+
+    Enrollments withTokens(SortedMap<String, Token> newTokens) {
+        return new Enrollments(newTokens, holders, roster);
+    }
+
+    Enrollments withHolder(Holder holder) {
+        return new Enrollments(tokens, ClusterState.persistent(holders).plus(holder.id(), holder), roster);
+    }
+
+    /** The version follows the clock, so that agents also accept the changes of masters restored from a backup. */
+    Enrollments withRoster(SortedMap<String, MasterAddresses> voters, SortedSet<String> revoked, long timestampMillis) {
+        TreeMap<String, HostPort> removed = new TreeMap<>(roster.removed());
+        for (Holder master : holdersOf("")) {
+            MasterAddresses former = roster.masters().get(master.name());
+            if (voters.containsKey(master.name())) {
+                removed.remove(master.keyId());
+            } else if (former != null) {
+                removed.put(master.keyId(), former.agents());
+            }
+        }
+        return new Enrollments(
+                tokens, holders, new Roster(Math.max(roster.version() + 1, timestampMillis), voters, removed, revoked));
+    }
+}

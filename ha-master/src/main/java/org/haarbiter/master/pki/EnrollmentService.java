@@ -1,0 +1,335 @@
+package org.haarbiter.master.pki;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.security.PublicKey;
+import java.security.cert.X509Certificate;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.haarbiter.common.api.CommandResult;
+import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.join.JoinProof;
+import org.haarbiter.common.join.JoinToken;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.common.protocol.InitialTokenMessage;
+import org.haarbiter.common.protocol.JoinRequest;
+import org.haarbiter.common.protocol.JoinResponse;
+import org.haarbiter.common.protocol.MasterAddressesMessage;
+import org.haarbiter.common.settings.OwnerOnlyFile;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.KeyIds;
+import org.haarbiter.common.tls.Pem;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.core.state.Enrollments;
+import org.haarbiter.master.core.state.Enrollments.Holder;
+import org.haarbiter.master.core.state.Enrollments.Token;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.loop.MasterLoop;
+import org.haarbiter.master.raft.ReplicatedLog;
+import org.jspecify.annotations.Nullable;
+import org.snakeyaml.engine.v2.api.Dump;
+import org.snakeyaml.engine.v2.api.DumpSettings;
+import org.snakeyaml.engine.v2.api.Load;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.common.FlowStyle;
+
+/**
+ * Decides, on the leader, who gets a certificate. It is handed out only after its holder is committed to the log, so
+ * that every holder is audited and can be revoked. Thread-safe; calls block.
+ */
+public final class EnrollmentService {
+    private static final int COMMIT_TIMEOUT_SECONDS = 20;
+    private static final int MAX_KEY_BYTES = 200;
+
+    private final CertificateAuthority ca;
+    private final TlsContext tls;
+    private final MasterLoop loop;
+    private final ReplicatedLog log;
+    private final String settings;
+    private final Function<HostPort, CompletableFuture<CommandResult>> addVoter;
+
+    /**
+     * Creates the service.
+     *
+     * @param settings the text of this master's settings file
+     * @param addVoter adds the master with this Raft address to the quorum
+     */
+    public EnrollmentService(
+            CertificateAuthority ca,
+            TlsContext tls,
+            MasterLoop loop,
+            ReplicatedLog log,
+            String settings,
+            Function<HostPort, CompletableFuture<CommandResult>> addVoter) {
+        this.ca = ca;
+        this.tls = tls;
+        this.loop = loop;
+        this.log = log;
+        this.settings = settings;
+        this.addVoter = addVoter;
+    }
+
+    /** Encodes a master's addresses for a request. */
+    public static MasterAddressesMessage toMessage(MasterAddresses addresses) {
+        return MasterAddressesMessage.newBuilder()
+                .setRaft(addresses.raft().toString())
+                .setAgents(addresses.agents().toString())
+                .setAdmin(addresses.admin().toString())
+                .setSite(addresses.site())
+                .setSentinel(Objects.toString(addresses.sentinel(), ""))
+                .setJoin(Objects.toString(addresses.join(), ""))
+                .build();
+    }
+
+    Enrollments state() {
+        return loop.state().enrollments();
+    }
+
+    /** Whether this master leads and has applied the entries of earlier leaders. */
+    boolean isLeading() throws JoinRejectedException {
+        return await(loop.queryLowPriority(Arbiter::isLeader));
+    }
+
+    /** Returns the valid token of a request. The rejection does not reveal which IDs exist. */
+    Token authenticate(JoinRequest request) throws JoinRejectedException {
+        JoinToken presented;
+        try {
+            presented = JoinToken.parse(request.getToken());
+        } catch (JoinException e) {
+            throw new JoinRejectedException(403, String.valueOf(e.getMessage()));
+        }
+        boolean starting = Files.exists(ca.initialTokenFile());
+        Token token = state().tokens().get(presented.id());
+        if (token == null
+                || token.expiresAtMillis() <= ca.clock().millis()
+                || !MessageDigest.isEqual(HexFormat.of().parseHex(token.hash()), HexFormat.of().parseHex(presented.hash()))) {
+            throw new JoinRejectedException(
+                    starting ? 503 : 403,
+                    presented + " is unknown, expired or revoked; create one with 'hactl token create'");
+        }
+        return token;
+    }
+
+    JoinResponse.Builder describe(Token token) {
+        return JoinResponse.newBuilder().setGroup(token.group()).setSettings(token.group().isEmpty() ? settings : "");
+    }
+
+    JoinResponse.Builder enrollAgent(Token token, JoinRequest request, InetAddress source)
+            throws JoinRejectedException, IOException, GeneralSecurityException {
+        String group = token.group();
+        require(!group.isEmpty(), 403, "token " + token.id() + " joins masters, not agents");
+        String member = name(request);
+        PublicKey key = provenKey(request);
+        List<String> hosts = checkHosts(request.getHostsList());
+        for (String host : hosts) {
+            // Otherwise the certificate could impersonate a master's console, or the server of another group.
+            require(
+                    token.hosts().contains(host) || resolvesOnlyTo(host, source),
+                    403,
+                    "host " + host + " is not " + source.getHostAddress() + ", where the request comes from; allow it"
+                            + " with 'hactl token create " + group + " --host " + host + "'");
+        }
+        Group adopted = loop.state().group(group);
+        require(
+                adopted == null || !adopted.members().containsKey(member) || state().holder(group, member) != null,
+                409,
+                "member " + member + " of " + group + " has a certificate from another CA; to replace it, first run"
+                        + " 'hactl member remove'");
+        List<X509Certificate> chain = ca.issueAgent(group, member, hosts, key);
+        record(holder(group, member, chain, hosts, null), token.id(), source);
+        return issued(chain).setSettings(timingSection()).setSecret(ca.groupSecret(group));
+    }
+
+    JoinResponse.Builder enrollMaster(Token token, JoinRequest request, InetAddress source)
+            throws JoinRejectedException, IOException, GeneralSecurityException {
+        require(token.group().isEmpty(), 403, "token " + token.id() + " joins agents, not masters");
+        MasterAddresses addresses = addresses(request);
+        List<X509Certificate> chain;
+        if (request.getIntermediate().isEmpty()) {
+            chain = ca.issueIntermediate(provenKey(request));
+        } else {
+            try {
+                chain = Pem.parseCertificates(request.getIntermediate());
+            } catch (SettingsException e) {
+                throw new JoinRejectedException(400, String.valueOf(e.getMessage()));
+            }
+            String error = tls.validationError(chain);
+            require(error == null, 400, "the intermediate CA is not from this cluster's CA: " + error);
+            JoinProof.verify(request, chain.get(0).getPublicKey());
+        }
+        record(holder("", name(request), chain, addresses.hosts(), addresses), token.id(), source);
+        return issued(chain).setSecret(OwnerOnlyFile.read(ca.secretFile()));
+    }
+
+    /** Reissues a certificate with the same key and names. The request cannot influence them. */
+    JoinResponse.Builder renewAgent(String group, String member, X509Certificate presented, InetAddress source)
+            throws JoinRejectedException, IOException, GeneralSecurityException {
+        Holder known = state().holder(group, member);
+        CertificateNames names = CertificateNames.of(presented);
+        // Masters that were restored from a backup do not know the agents that joined after it.
+        List<String> hosts = known != null && known.keyId().equals(KeyIds.of(presented.getPublicKey()))
+                ? known.hosts()
+                : Stream.concat(names.addresses().stream(), names.names().stream())
+                        .filter(Enrollments.HOST.asMatchPredicate())
+                        .toList();
+        List<X509Certificate> chain = ca.issueAgent(group, member, hosts, presented.getPublicKey());
+        record(holder(group, member, chain, hosts, null), "", source);
+        return issued(chain);
+    }
+
+    JoinResponse.Builder register(String name, List<X509Certificate> intermediate, JoinRequest request, InetAddress source)
+            throws JoinRejectedException {
+        MasterAddresses addresses = addresses(request);
+        Holder master = holder("", name, intermediate, addresses.hosts(), addresses);
+        record(master, "", source);
+        if (state().isJoining(master) && !log.members().contains(addresses.raft())) {
+            CommandResult result = await(addVoter.apply(addresses.raft()));
+            require(result.accepted(), 503, result.message());
+        }
+        reconcileRoster();
+        if (request.hasInitialToken()) {
+            InitialTokenMessage initial = request.getInitialToken();
+            Token token = new Token(
+                    initial.getId(), initial.getHash(), initial.getGroup(), List.of(), initial.getExpiresAtMillis(), initial.getActor());
+            await(loop.commit(millis -> new EnrollmentEntries.TokenCreated(token, "ha-master init", millis)));
+        }
+        return JoinResponse.newBuilder();
+    }
+
+    /** Makes the roster list Raft's voters, however they were added or removed. Leader only. */
+    synchronized void reconcileRoster() throws JoinRejectedException {
+        List<HostPort> members = log.members();
+        SortedMap<String, MasterAddresses> voters = state().votersAmong(members);
+        // Agents that were told to report to no master could never be told otherwise.
+        if (!voters.isEmpty() && !voters.equals(state().roster().masters())) {
+            await(loop.commit(millis -> new EnrollmentEntries.RosterChanged(members, millis)));
+        }
+    }
+
+    static Holder holder(
+            String group, String name, List<X509Certificate> chain, List<String> hosts, @Nullable MasterAddresses addresses) {
+        return new Holder(
+                group, name, KeyIds.of(chain), hosts, chain.get(0).getNotAfter().toInstant().toEpochMilli(), addresses);
+    }
+
+    /** Whether the log has this holder. An expiry within a day counts, so that repeated requests cannot flood the log. */
+    boolean isRecorded(Holder holder) {
+        Holder known = state().holder(holder.group(), holder.name());
+        return known != null
+                && known.keyIds().equals(holder.keyIds())
+                && known.hosts().equals(holder.hosts())
+                && Objects.equals(known.addresses(), holder.addresses())
+                && Math.abs(known.expiresAtMillis() - holder.expiresAtMillis()) < TimeUnit.DAYS.toMillis(1);
+    }
+
+    private void record(Holder holder, String token, InetAddress source) throws JoinRejectedException {
+        String conflict = state().conflict(holder);
+        require(conflict == null, 409, String.valueOf(conflict));
+        if (!isRecorded(holder)) {
+            await(loop.commit(
+                    millis -> new EnrollmentEntries.CertificateIssued(holder, token, source.getHostAddress(), millis)));
+            require(isRecorded(holder), 503, "a concurrent request has changed " + holder.label() + " or its token");
+        }
+    }
+
+    private JoinResponse.Builder issued(List<X509Certificate> chain) {
+        return JoinResponse.newBuilder().setChain(Pem.encode(chain)).setRoster(state().roster().toText());
+    }
+
+    private String timingSection() {
+        Object timing = ((Map<?, ?>) new Load(LoadSettings.builder().build()).loadFromString(settings)).get("timing");
+        return new Dump(DumpSettings.builder().setDefaultFlowStyle(FlowStyle.FLOW).setSplitLines(false).build())
+                .dumpToString(timing == null ? Map.of() : timing)
+                .strip();
+    }
+
+    private static String name(JoinRequest request) throws JoinRejectedException {
+        String name = request.getName();
+        require(NameSyntax.NAME.matcher(name).matches(), 400, "name: '" + name + "' (must be " + NameSyntax.NAME_EXPECTED + ")");
+        return name;
+    }
+
+    private static PublicKey provenKey(JoinRequest request) throws JoinRejectedException, GeneralSecurityException {
+        require(request.getPublicKey().size() <= MAX_KEY_BYTES, 400, "the public key is too long (must be an EC key)");
+        PublicKey key;
+        try {
+            key = Pem.ecKey(request.getPublicKey().toByteArray());
+            JoinProof.verify(request, key);
+        } catch (RuntimeException e) {
+            // The JDK's parsers throw unchecked exceptions for some malformed input.
+            throw new GeneralSecurityException("malformed public key or signature", e);
+        }
+        return key;
+    }
+
+    private static List<String> checkHosts(List<String> hosts) throws JoinRejectedException {
+        require(
+                !hosts.isEmpty()
+                        && hosts.size() <= Enrollments.MAX_HOSTS
+                        && hosts.stream().allMatch(Enrollments.HOST.asMatchPredicate()),
+                400,
+                "hosts: " + hosts + " (must be 1 to " + Enrollments.MAX_HOSTS + " host names or IP addresses)");
+        return hosts.stream().distinct().toList();
+    }
+
+    private static MasterAddresses addresses(JoinRequest request) throws JoinRejectedException {
+        MasterAddressesMessage sent = request.getAddresses();
+        try {
+            MasterAddresses addresses = MasterAddresses.parse(
+                    sent.getRaft(), sent.getAgents(), sent.getAdmin(), sent.getSite(), sent.getSentinel(), sent.getJoin());
+            checkHosts(addresses.hosts());
+            return addresses;
+        } catch (IllegalArgumentException e) {
+            throw new JoinRejectedException(400, "addresses: " + e.getMessage());
+        }
+    }
+
+    /** A name that also has other addresses may be shared with other hosts. The other IP version is not compared. */
+    private static boolean resolvesOnlyTo(String host, InetAddress source) {
+        try {
+            return Stream.of(InetAddress.getAllByName(host))
+                    .filter(source.getClass()::isInstance)
+                    .distinct()
+                    .toList()
+                    .equals(List.of(source));
+        } catch (UnknownHostException e) {
+            // The caller rejects the host by name.
+            return false;
+        }
+    }
+
+    static void require(boolean condition, int status, String message) throws JoinRejectedException {
+        if (!condition) {
+            throw new JoinRejectedException(status, message);
+        }
+    }
+
+    private static <T> T await(CompletableFuture<T> future) throws JoinRejectedException {
+        try {
+            return future.get(COMMIT_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            throw new JoinRejectedException(503, "the Raft log is unavailable: " + e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new JoinRejectedException(503, "this master is stopping");
+        }
+    }
+}
