@@ -111,7 +111,7 @@ public final class MariadbEngine extends SqlEngine {
      */
     public MariadbEngine(MysqlSettings settings) {
         super(settings, SqlDialect.MARIADB, new MariadbChannels());
-        this.scheduler = new MariadbScheduler(settings.manageEvents());
+        this.scheduler = new MariadbScheduler(runningEvents);
         TlsSettings tlsSettings = settings.rebuild().tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
         this.backupServer = settings.rebuild().backupPort() > 0 ? new BackupServer(rebuilds, settings, tls) : null;
@@ -260,10 +260,7 @@ public final class MariadbEngine extends SqlEngine {
     @Override
     public void checkDynamicSettings(CheckRunner checks) throws MysqlException {
         MariadbEligibilityChecks.checkDynamicSettings(checks, observer.hasSource());
-        checks.runAdvisory(
-                "events",
-                (session, deadline, found) ->
-                        EventScheduler.checkEvents(session, settings().manageEvents(), deadline, found));
+        EventScheduler.check(checks, runningEvents);
         if (controlsScheduler) {
             checks.runAdvisory(
                     "event scheduler",
@@ -657,6 +654,7 @@ public final class MariadbEngine extends SqlEngine {
         requireAtMostOne(requiredAcks);
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "setting required acks to " + requiredAcks;
+        recordOriginals();
         verifyRequiredAcks(operation, expectedAcks, deadline);
         commands.run(operation, requiredAcksSql(requiredAcks), deadline);
         stallResolver.onRequiredAcksSet();
@@ -674,7 +672,7 @@ public final class MariadbEngine extends SqlEngine {
             commands.run(operation, "SET GLOBAL rpl_semi_sync_slave_enabled=0", deadline);
         }
         scheduleChannelRestart();
-        EventScheduler.enable(commands, settings().manageEvents(), deadline);
+        EventScheduler.enable(commands, runningEvents, deadline);
     }
 
     @Override

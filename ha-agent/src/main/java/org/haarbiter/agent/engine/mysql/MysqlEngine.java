@@ -253,10 +253,7 @@ public final class MysqlEngine extends SqlEngine {
     public void checkDynamicSettings(CheckRunner checks) throws MysqlException {
         checks.runBlocking("semi-sync plugins", (session, deadline, found) -> plugins.check(found));
         MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), observer.hasSource());
-        checks.runAdvisory(
-                "events",
-                (session, deadline, found) ->
-                        EventScheduler.checkEvents(session, settings().manageEvents(), deadline, found));
+        EventScheduler.check(checks, runningEvents);
     }
 
     @Override
@@ -499,6 +496,7 @@ public final class MysqlEngine extends SqlEngine {
     public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "setting required acks to " + requiredAcks;
+        recordOriginals();
         verifyRequiredAcks(operation, expectedAcks, deadline);
         if (requiredAcks > 0) {
             if (!plugins.sourceLoaded() && !rereadPlugins(deadline).sourceLoaded()) {
@@ -524,7 +522,7 @@ public final class MysqlEngine extends SqlEngine {
             commands.run(operation, plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=0"), deadline);
         }
         scheduleChannelRestart();
-        EventScheduler.enable(commands, settings().manageEvents(), deadline);
+        EventScheduler.enable(commands, runningEvents, deadline);
     }
 
     /**
@@ -743,7 +741,7 @@ public final class MysqlEngine extends SqlEngine {
                 "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(source.host()) + ", SOURCE_PORT="
                         + source.port() + ", SOURCE_USER="
                         + SqlLiterals.quote(settings().replication().user()) + ", SOURCE_PASSWORD="
-                        + SqlLiterals.quote(settings().replication().password()) + ", " + RETRY_OPTIONS
+                        + SqlLiterals.quote(settings().replication().password()) + ", GET_SOURCE_PUBLIC_KEY=1, " + RETRY_OPTIONS
                         + settings().replicationTls().sourceOptions("SOURCE");
         if (status.source() != null) {
             // While the applier runs, the unapplied relay log survives the change.
@@ -767,7 +765,7 @@ public final class MysqlEngine extends SqlEngine {
         commands.run(
                 operation,
                 semiSyncSql + changeSourceSql + settings().replicationTls().newChannelOptions("SOURCE")
-                        + ", SOURCE_AUTO_POSITION=1, REQUIRE_ROW_FORMAT=1, GTID_ONLY=1, GET_SOURCE_PUBLIC_KEY=1"
+                        + ", SOURCE_AUTO_POSITION=1, REQUIRE_ROW_FORMAT=1, GTID_ONLY=1"
                         + DEFAULT_CHANNEL + ";" + START_REPLICA + ";" + ALLOW_READS,
                 deadline);
     }

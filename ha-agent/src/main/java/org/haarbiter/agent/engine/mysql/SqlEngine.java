@@ -15,8 +15,10 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
 import org.haarbiter.agent.engine.mysql.checks.ConfigChecker;
+import org.haarbiter.agent.engine.mysql.checks.RunningEvents;
 import org.haarbiter.agent.engine.mysql.checks.SourceChecker;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.FenceRunner;
@@ -25,6 +27,8 @@ import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.mysql.prepare.OriginalsRecorder;
+import org.haarbiter.agent.engine.mysql.prepare.SqlPreparer;
 import org.haarbiter.agent.engine.mysql.rebuild.ErrantTransactionExporter;
 import org.haarbiter.agent.engine.mysql.rebuild.RebuildCoordinator;
 import org.haarbiter.agent.engine.mysql.replication.ExternalChannel;
@@ -73,6 +77,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     final RebuildCoordinator rebuilds;
     final StallResolver stallResolver;
     final SqlObserver observer;
+    final RunningEvents runningEvents;
     final SemiSyncDriftDetector driftDetector = new SemiSyncDriftDetector();
 
     private final SqlProbe serverProbe;
@@ -81,6 +86,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     private final ExternalChannel externalChannel;
     private final SourceChecker sourceChecker;
     private final SqlHousekeeper housekeeper;
+    private final OriginalsRecorder originals;
+    private final SqlPreparer preparer;
 
     SqlEngine(MysqlSettings settings, SqlDialect dialect, UnmanagedChannels.Dialect channelDialect) {
         this.serverProbe = new SqlProbe(settings, dialect, this, new ProbeListener());
@@ -115,6 +122,9 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
                 configChecker,
                 unmanagedChannels,
                 rebuilds);
+        this.runningEvents = new RunningEvents(local);
+        this.originals = new OriginalsRecorder(local);
+        this.preparer = new SqlPreparer(local, originals, housekeeper::recheck);
         housekeeper.start();
     }
 
@@ -222,6 +232,28 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
+    public final void markReleased() {
+        local.markReleased();
+    }
+
+    @Override
+    public final ServerPreparer preparer() {
+        return preparer;
+    }
+
+    @Override
+    public final void storeOriginals() {
+        originals.flush();
+    }
+
+    /** Call before a command that may be the first after an adoption. A fence and a seal must not wait for this. */
+    final void recordOriginals() {
+        if (originals.beforeChange()) {
+            housekeeper.wakeUp();
+        }
+    }
+
+    @Override
     public final void onExit(ExitListener exitListener) {
         local.exitHandler().onExit(exitListener);
     }
@@ -260,6 +292,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     public final void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException {
         rebuilds.requireCompleteData("enabling writes");
+        recordOriginals();
         trackWritability(() -> {
             enableWrites(request, leaseValid, timeout);
             externalChannel.resume();
@@ -273,6 +306,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final void finishPromotion(Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
+        originals.onChannelRemoved();
         removeOldSource(timeout);
         if (externalChannel.isConfigured()) {
             // The channel starts once the old source is known to be gone.
@@ -326,6 +360,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final void follow(FollowRequest request, Duration timeout) throws EngineException {
+        recordOriginals();
         long deadline = System.nanoTime() + timeout.toNanos();
         removeExternalChannel(deadline);
         replicateFrom(request, Duration.ofNanos(deadline - System.nanoTime()));
@@ -342,6 +377,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final @Nullable Observation drain(Duration timeout) throws EngineException {
         rebuilds.requireCompleteData("draining writes");
+        recordOriginals();
         long deadline = System.nanoTime() + timeout.toNanos();
         boolean drained = false;
         try {
@@ -475,6 +511,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException {
+        originals.onChannelRemoved();
         rebuilds.rebuild(this::replaceData, donor, progress, timeout);
     }
 

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql;
 
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.mysql.checks.ConfigChecker;
@@ -34,6 +35,7 @@ final class SqlHousekeeper {
     private final Thread thread = DaemonThreads.create("sql-housekeeper", this::runHousekeeping);
     private volatile boolean closed;
     private volatile boolean responsive;
+    private final AtomicBoolean checksOutdated = new AtomicBoolean();
 
     /** An engine's own periodic work, which runs on the housekeeping thread. */
     interface Tasks {
@@ -45,6 +47,9 @@ final class SqlHousekeeper {
 
         /** Starts or deletes the channel that moves with the primary. Called every few seconds. */
         void reconcileExternalChannel(ServerProcess server, long deadlineNanos) throws MysqlException;
+
+        /** Stores the original settings of an adopted server, unless they are stored. */
+        void storeOriginals();
 
         /** Queries metadata that seldom changes. Called every few seconds. */
         void refreshMetadata(ReconnectingMysqlConnection connection, ServerProcess server, long deadlineNanos)
@@ -93,6 +98,12 @@ final class SqlHousekeeper {
         LockSupport.unpark(thread);
     }
 
+    /** Starts a round that includes the slow checks. Thread-safe. */
+    void recheck() {
+        checksOutdated.set(true);
+        wakeUp();
+    }
+
     /** Makes the thread exit after its current round, or when it is next woken. */
     void requestStop() {
         closed = true;
@@ -114,6 +125,7 @@ final class SqlHousekeeper {
         while (!closed) {
             ServerProcess server = local.monitor().server();
             if (server != null && responsive && server.exitReason() == null) {
+                tasks.storeOriginals();
                 boolean newProcess = !warmedInstance.equals(server.instance());
                 long timeoutNanos = newProcess ? 20 * KEEPALIVE_TIMEOUT_NANOS : KEEPALIVE_TIMEOUT_NANOS;
                 try {
@@ -131,7 +143,7 @@ final class SqlHousekeeper {
                     HostPort currentSource = observation == null ? null : observation.source();
                     boolean sourceChanged = !Objects.equals(currentSource, lastSource);
                     lastSource = currentSource;
-                    if (newProcess
+                    if (checksOutdated.getAndSet(false) || newProcess
                             || sourceChanged
                             || configChecker.isIncomplete()
                             || System.nanoTime() - nextCheckNanos >= 0) {

@@ -414,6 +414,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         EngineNode<SqlServer> primary = nodes.get(0);
         EngineNode<SqlServer> replica = nodes.get(1);
         primary.server.executeAsRoot(
+                "GRANT EVENT ON *.* TO " + TestAccount.REPLICATION.user(),
+                "SET GLOBAL event_scheduler=ON",
                 "CREATE TABLE app.ticks (id BIGINT AUTO_INCREMENT PRIMARY KEY, by_whom VARCHAR(90))",
                 "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO"
                         + " INSERT INTO app.ticks (by_whom) VALUES (CURRENT_USER())",
@@ -445,8 +447,6 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(replica.server.queryAsRoot(DEFINER_QUERY))
                 .isEqualTo(definer)
                 .doesNotContain(TestAccount.AGENT.user());
-        replica.server.executeAsRoot("ALTER EVENT app.tick DISABLE");
-        awaitProblem(replica, ProblemCode.DISABLED_EVENT_WOULD_RUN, "app.tick");
     }
 
     /** The servers are in states that the agent of an adopted member would correct. */

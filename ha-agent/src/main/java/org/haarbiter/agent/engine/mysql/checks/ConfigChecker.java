@@ -131,7 +131,7 @@ public final class ConfigChecker implements AutoCloseable {
             slowChecks.runAdvisory(
                     "durability settings",
                     (session, deadline, found) ->
-                            found.problems().addAll(DurabilityChecks.run(dialect, session, deadline)));
+                            found.problems().addAll(DurabilityChecks.run(dialect, local.isConfigInstalled(), session, deadline)));
             slowChecks.runAdvisory(
                     "security settings",
                     (session, deadline, found) ->

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.mysql.checks;
 
 import java.util.List;
+import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
@@ -9,7 +10,7 @@ import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
-import org.haarbiter.common.model.text.TextSanitizer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,27 +29,25 @@ public final class EventScheduler {
     public static final String COUNT_ACTIVE_SQL =
             "SELECT COUNT(*) FROM information_schema.EVENTS WHERE STATUS<>'DISABLED'";
 
-    /** Finds an event that an operator has disabled. A replica cannot distinguish it from an enabled one. */
-    private static final String USER_DISABLED_SQL =
-            "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS"
-                    + " WHERE STATUS='DISABLED' ORDER BY 1 LIMIT 1";
-
     /** The beginning of the remedy that lets the agent manage events. */
     public static final String MANAGE_REMEDY = "Set server.manage-events: true in the settings of the group's agents";
 
     private EventScheduler() {}
 
     /**
-     * Enables the replicated events on a primary, if events are managed. An event that cannot be enabled is skipped,
+     * Enables the events that ran on the previous primary, if events are managed. An event that cannot be enabled is skipped,
      * and {@link #checkEvents} reports it.
      */
-    public static void enable(CommandRunner commands, boolean managed, long deadline) throws EngineException {
-        if (!managed) {
+    public static void enable(CommandRunner commands, RunningEvents running, long deadline) throws EngineException {
+        if (!running.isManaged()) {
             return;
         }
         QueryResult events =
                 commands.run(OPERATION, REPLICA_DISABLED_SQL, deadline).get(0);
         for (int i = 0; i < events.size(); i++) {
+            if (!running.runs(events, i)) {
+                continue;
+            }
             try {
                 commands.tryRun(enableSql(events, i), deadline);
             } catch (MysqlException e) {
@@ -60,36 +59,41 @@ public final class EventScheduler {
         }
     }
 
+    /** Finds out which events run on the primary, and then checks them. */
+    public static void check(CheckRunner checks, RunningEvents running) throws MysqlException {
+        checks.runAdvisory("running events", (session, deadline, found) -> running.refresh(session, deadline));
+        checks.runAdvisory("events", (session, deadline, found) -> checkEvents(session, running.isManaged() ? running : null, deadline, found));
+    }
+
     /**
-     * Reports the events that don't run on a primary, and those that a switch would leave disabled or would enable.
+     * Reports the events that don't run on a primary, and those that a switch would leave disabled.
      *
-     * @param managed {@code MysqlSettings.manageEvents}
+     * @param running null if no agent manages the events
      */
-    public static void checkEvents(MysqlConnection session, boolean managed, long deadline, ProblemCollector found)
+    public static void checkEvents(MysqlConnection session, @Nullable RunningEvents running, long deadline, ProblemCollector found)
             throws MysqlException {
-        List<QueryResult> results =
-                session.run("SELECT @@global.read_only;" + REPLICA_DISABLED_SQL + ";" + USER_DISABLED_SQL, deadline);
-        boolean primary = results.get(0).text(0, 0).equals("0");
+        List<QueryResult> results = session.run("SELECT @@global.read_only;" + REPLICA_DISABLED_SQL, deadline);
+        boolean primary = results.get(0).text(0, 0).equals("0") && (running == null || !running.hasSource());
         QueryResult events = results.get(1);
-        if (primary && !events.isEmpty()) {
+        int[] rows = IntStream.range(0, events.size())
+                .filter(row -> running == null || !running.isKnown(events, row) || (primary && running.runs(events, row)))
+                .toArray();
+        if (rows.length == 0) {
+            return;
+        }
+        if (primary) {
             found.addProblem(Problem.warning(
                     ProblemCode.EVENTS_NOT_RUNNING,
-                    (events.size() == 1 ? "A scheduled event is" : events.size() + " scheduled events are")
+                    (rows.length == 1 ? "A scheduled event is" : rows.length + " scheduled events are")
                             + " still disabled on the primary.",
-                    "Run: " + enableSql(events, 0)));
-        } else if (!managed && !events.isEmpty()) {
+                    "Run: " + enableSql(events, rows[0])));
+        } else {
             found.addProblem(Problem.info(
                     ProblemCode.EVENTS_NOT_RUNNING,
-                    events.size() + " scheduled event(s) would stay disabled with this server as the primary.",
-                    MANAGE_REMEDY + ", or enable the events manually after each switch."));
-        }
-        QueryResult userDisabled = results.get(2);
-        if (primary && managed && !userDisabled.isEmpty()) {
-            found.addProblem(Problem.warning(
-                    ProblemCode.DISABLED_EVENT_WOULD_RUN,
-                    "Event " + TextSanitizer.sanitize(userDisabled.text(0, 0))
-                            + " is disabled, but would run after a switch, because replicas do not record that.",
-                    "Drop the event, or remove server.manage-events from the settings of the group's agents."));
+                    rows.length + " scheduled event(s) would stay disabled with this server as the primary.",
+                    running == null
+                            ? MANAGE_REMEDY + ", or enable the events manually after each switch."
+                            : "Grant EVENT to the replication account, so that the agent can see which events run on the primary."));
         }
     }
 

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.mysql.client;
 
 import java.io.IOException;
 import java.net.ConnectException;
+import java.security.GeneralSecurityException;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
@@ -9,6 +10,8 @@ import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.agent.process.SqlProcessLocator;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,6 +26,7 @@ public final class LocalServer {
     private final ExitHandler exitHandler;
     private final ServerMonitor<ServerProcess> monitor;
     private volatile boolean adopted;
+    private volatile boolean configInstalled;
 
     /** Creates the handle of a server that need not run yet. The probe is not called before the first observation. */
     public LocalServer(MysqlSettings settings, SqlDialect dialect, ServerProbe<ServerProcess> probe) {
@@ -79,6 +83,53 @@ public final class LocalServer {
 
     public void markAdopted() {
         adopted = true;
+    }
+
+    public void markReleased() {
+        adopted = false;
+    }
+
+    public void setConfigInstalled(boolean installed) {
+        configInstalled = installed;
+    }
+
+    /** True if the agent has installed the settings that matter at the server's next start. */
+    public boolean isConfigInstalled() {
+        return configInstalled;
+    }
+
+    /** Logs in to another member's server as this server would as its replica. The deadline covers the whole session. */
+    public RemoteMysqlConnection openRemoteSession(HostPort server, Credentials account, long deadlineNanos) throws IOException, MysqlException {
+        boolean mariadb = dialect == SqlDialect.MARIADB;
+        try {
+            SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
+            try {
+                return logIn(RemoteMysqlConnection.connect(server, verifier, deadlineNanos), account);
+            } catch (MysqlException e) {
+                if (verifier.usesTls() || e.kind() != MysqlException.Kind.REJECTED) {
+                    throw e;
+                }
+                try {
+                    // The server or the account may require encryption.
+                    return logIn(RemoteMysqlConnection.connect(server, SourceTlsVerifier.encryptOnly(mariadb), deadlineNanos), account);
+                } catch (MysqlException encrypted) {
+                    e.addSuppressed(encrypted);
+                    throw e;
+                }
+            }
+        } catch (GeneralSecurityException e) {
+            throw new IOException("cannot use replication-ca-file: " + e.getMessage(), e);
+        }
+    }
+
+    private static RemoteMysqlConnection logIn(RemoteMysqlConnection connection, Credentials account) throws IOException, MysqlException {
+        try {
+            connection.login(account);
+            return connection;
+        } catch (MysqlException e) {
+            connection.close();
+            throw e;
+        }
     }
 
     /** True if probes and housekeeping may change the server. */

@@ -24,12 +24,13 @@ public final class SqlAccounts {
         List<String> sql = new ArrayList<>(List.of(NO_BINARY_LOG, createUser(local, agent), createUser(remote, replication)));
         sql.addAll(List.of(dialect.grantSql(agent.user()).split("; ", -1)));
         // For scheduled events, and for the variables and plugins that an adoption changes.
-        sql.add("GRANT EVENT, " + dialect.definerPrivilege(serverVersion) + (mysql ? "" : ", SUPER, BINLOG ADMIN")
+        sql.add("GRANT EVENT, " + dialect.definerPrivilege(serverVersion) + (mysql ? ", PERSIST_RO_VARIABLES_ADMIN" : ", SUPER, BINLOG ADMIN")
                 + " ON *.* TO " + local);
         if (mysql) {
             sql.add("GRANT INSERT, DELETE ON mysql.plugin TO " + local);
         }
-        sql.add("GRANT REPLICATION SLAVE" + (mysql ? ", BACKUP_ADMIN" : "") + " ON *.* TO " + remote);
+        // A replica's agent reads its source's binary log position and the status of its events.
+        sql.add("GRANT REPLICATION SLAVE, REPLICATION CLIENT, EVENT" + (mysql ? ", BACKUP_ADMIN" : "") + " ON *.* TO " + remote);
         return sql;
     }
 

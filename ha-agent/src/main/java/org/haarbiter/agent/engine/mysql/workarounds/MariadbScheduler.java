@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.workarounds;
 import java.util.List;
 import org.haarbiter.agent.engine.mysql.checks.EventScheduler;
 import org.haarbiter.agent.engine.mysql.checks.ProblemCollector;
+import org.haarbiter.agent.engine.mysql.checks.RunningEvents;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
@@ -11,14 +12,14 @@ import org.haarbiter.common.model.ProblemCode;
 
 /**
  * Keeps MariaDB's event scheduler off while an adopted server is read-only, because read_only does not stop every
- * definer. Turns it on for a primary only to undo that, or if the operator has set {@code MysqlSettings.manageEvents}.
+ * definer. Turns it on for a primary only to undo that, or if events are managed and it ran on the previous primary.
  * Thread-safe.
  */
 public final class MariadbScheduler {
     /** Turns the scheduler on only if the server is still writable, so that a concurrent fence wins. */
     private static final String FOLLOW_READ_ONLY = "SET GLOBAL event_scheduler=IF(@@global.read_only, 0, 1)";
 
-    private final boolean managed;
+    private final RunningEvents runningEvents;
 
     /** The scheduler was on at the last probe. */
     private volatile boolean enabled;
@@ -26,8 +27,8 @@ public final class MariadbScheduler {
     /** This agent has turned the scheduler of the current server process off. */
     private volatile boolean suspended;
 
-    public MariadbScheduler(boolean managed) {
-        this.managed = managed;
+    public MariadbScheduler(RunningEvents runningEvents) {
+        this.runningEvents = runningEvents;
     }
 
     /** Records the value of event_scheduler from a probe. */
@@ -63,14 +64,15 @@ public final class MariadbScheduler {
             if (primary) {
                 suspended = false;
             }
-        } else if (adopted && (running || managed || suspended)) {
+        } else if (adopted && (running || runningEvents.schedulerRuns() || suspended)) {
             session.run(running ? "SET GLOBAL event_scheduler=0" : FOLLOW_READ_ONLY, deadline);
             suspended = running;
-        } else if (primary && !managed && events > 0) {
-            found.addProblem(Problem.warning(
-                    ProblemCode.EVENTS_NOT_RUNNING,
-                    "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.",
-                    EventScheduler.MANAGE_REMEDY + " to run them. Otherwise disable or drop them."));
+        } else if (primary && events > 0 && !runningEvents.hasSource()) {
+            String message = "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.";
+            found.addProblem(runningEvents.isManaged()
+                    ? Problem.info(ProblemCode.EVENTS_NOT_RUNNING, message, "If they should run, run: SET GLOBAL event_scheduler=ON")
+                    : Problem.warning(ProblemCode.EVENTS_NOT_RUNNING, message,
+                            EventScheduler.MANAGE_REMEDY + " and turn the scheduler on. Otherwise disable or drop them."));
         }
     }
 }

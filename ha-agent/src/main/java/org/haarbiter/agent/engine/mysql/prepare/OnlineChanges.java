@@ -1,0 +1,169 @@
+package org.haarbiter.agent.engine.mysql.prepare;
+
+import java.io.IOException;
+import java.util.Map;
+import java.util.concurrent.locks.LockSupport;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.agent.engine.mysql.client.RemoteMysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Applies online changes through one session, before one deadline ({@link System#nanoTime}). Confined to one thread. */
+final class OnlineChanges {
+    private static final Logger LOG = LoggerFactory.getLogger(OnlineChanges.class);
+    private static final long POLL_NANOS = 100_000_000;
+    private static final long CLEANUP_TIMEOUT_NANOS = 30_000_000_000L;
+
+    /** How long the primary's workload is watched for statements that GTIDs forbid. */
+    private static final long GTID_WATCH_NANOS = 3_000_000_000L;
+
+    private static final String ERROR_SUMMARY = "performance_schema.events_errors_summary_global_by_error";
+
+    private final LocalServer local;
+    private final OriginalsRecorder originals;
+    private final MysqlConnection session;
+    private final long deadline;
+
+    OnlineChanges(LocalServer local, OriginalsRecorder originals, MysqlConnection session, long deadline) {
+        this.local = local;
+        this.originals = originals;
+        this.session = session;
+        this.deadline = deadline;
+    }
+
+    /** Pauses between two polls, or throws if the deadline has passed. */
+    static void pause(String awaited, long deadline) throws EngineException {
+        if (System.nanoTime() + POLL_NANOS - deadline >= 0 || Thread.currentThread().isInterrupted()) {
+            throw new EngineException("timed out waiting until " + awaited);
+        }
+        LockSupport.parkNanos(POLL_NANOS);
+    }
+
+    void apply(SqlServerState server, SqlStep step) throws EngineException, MysqlException {
+        switch (step.precondition()) {
+            case NONE -> {}
+            case NO_GTID_VIOLATIONS -> requireNoGtidViolations(server);
+            case CAUGHT_UP -> catchUp(server);
+        }
+        originals.put(SqlOriginals.CLEANUP, String.join(";", step.cleanup()));
+        try {
+            session.run(String.join(";", step.statements()), deadline);
+        } catch (MysqlException e) {
+            throw new EngineException("changing " + step.change().setting() + ": " + e.getMessage(), e);
+        } finally {
+            cleanUp();
+        }
+    }
+
+    /** Runs the cleanup of the last change, which an earlier agent process may have begun. */
+    void cleanUp() throws EngineException, MysqlException {
+        String sql = originals.read().get(SqlOriginals.CLEANUP);
+        if (!sql.isEmpty()) {
+            session.run(sql, System.nanoTime() + CLEANUP_TIMEOUT_NANOS);
+            originals.put(SqlOriginals.CLEANUP, "");
+        }
+    }
+
+    private void requireNoGtidViolations(SqlServerState server) throws EngineException, MysqlException {
+        long end = System.nanoTime() + (server.isReplica() ? 0 : GTID_WATCH_NANOS);
+        do {
+            pause("the workload has been checked for GTID consistency", deadline);
+            QueryResult errors = session.run("SELECT ERROR_NAME, LAST_SEEN FROM " + ERROR_SUMMARY
+                    + " WHERE ERROR_NAME LIKE '%GTID_UNSAFE%' AND SUM_ERROR_RAISED>0", deadline).get(0);
+            if (!errors.isEmpty()) {
+                throw new EngineException("Clients run statements that would fail with GTIDs (" + errors.text(0, 0) + ", last at "
+                        + errors.text(0, 1) + "). Correct the application, then run: TRUNCATE " + ERROR_SUMMARY);
+            }
+        } while (System.nanoTime() - end < 0);
+    }
+
+    /** Waits until the source has finished the transactions of its previous gtid_mode, and the replica has applied all it has logged. */
+    private void catchUp(SqlServerState server) throws EngineException, MysqlException {
+        Credentials account = local.settings().replication();
+        QueryResult position;
+        try (RemoteMysqlConnection source = local.openRemoteSession(server.source(), account, deadline)) {
+            while (server.isMysql() && hasTransactionsOfPreviousMode(source)) {
+                pause("the source has finished the transactions of its previous gtid_mode", deadline);
+            }
+            String version = source.run("SELECT @@version").get(0).text(0, 0);
+            position = source.run(server.dialect().binaryLogStatusSql(version)).get(0);
+            source.quit();
+        } catch (IOException | MysqlException e) {
+            throw new EngineException("reading the binary log position of " + server.source() + " as " + account.user() + ": " + e.getMessage(), e);
+        }
+        if (position.isEmpty()) {
+            throw new EngineException("the source " + server.source() + " has no binary log");
+        }
+        String target = position.text(0, 0) + ":" + position.text(0, 1);
+        String waitSql = server.translate("SELECT SOURCE_POS_WAIT(") + SqlLiterals.quote(position.text(0, 0)) + ", "
+                + position.number(0, "Position", 0) + ", 1, '') AS EVENTS";
+        while (session.run(waitSql, deadline + CLEANUP_TIMEOUT_NANOS).get(0).number(0, "EVENTS", -1) < 0) {
+            pause("the replica has applied " + target + "; its replication must run without a delay", deadline);
+        }
+    }
+
+    private static boolean hasTransactionsOfPreviousMode(RemoteMysqlConnection source) throws MysqlException {
+        QueryResult gtids = source.run("SELECT @@global.gtid_mode, @@global.gtid_owned").get(0);
+        String counter = "Ongoing_anonymous_transaction_count";
+        return gtids.text(0, 0).startsWith("OFF")
+                ? !gtids.text(0, 1).isEmpty()
+                : source.run("SHOW GLOBAL STATUS LIKE '" + counter + "'").get(0).number(counter, 0) > 0;
+    }
+
+    /** Restores the options of the default channel. */
+    void restoreChannel(SqlServerState server) throws EngineException, MysqlException {
+        Map<String, String> current = ChannelOptions.read(server, session, deadline);
+        String password = originals.read().get(SqlOriginals.SOURCE_PASSWORD);
+        String user = ChannelOptions.toRestore(server, current, originals.read()).get(ChannelOptions.USER);
+        if (user != null && !canLogIn(server.source(), new Credentials(user, password))) {
+            originals.put(SqlOriginals.ACCOUNT_REJECTED, "true");
+        }
+        Map<String, String> options = ChannelOptions.toRestore(server, current, originals.read());
+        if (options.isEmpty()) {
+            return;
+        }
+        if (options.containsKey(ChannelOptions.USER)) {
+            options.put("SOURCE_PASSWORD", SqlLiterals.quote(password));
+        }
+        boolean filePosition = ChannelOptions.usesFilePosition(current, options);
+        if (filePosition) {
+            // A replica that has just connected by GTID shows the start of a log, and would apply that log again.
+            catchUp(server);
+        }
+        // A change of the host resets the heartbeat period unless it is given.
+        options.putIfAbsent("SOURCE_HEARTBEAT_PERIOD", current.getOrDefault("SOURCE_HEARTBEAT_PERIOD", "0"));
+        originals.put(SqlOriginals.CLEANUP, String.join(";", server.resumeSql(true)));
+        try {
+            session.run(server.stopSql(""), deadline);
+            if (filePosition) {
+                SqlServerState stopped = SqlServerState.read(session, deadline);
+                options.put("SOURCE_LOG_FILE", SqlLiterals.quote(stopped.channel("Relay_Source_Log_File")));
+                options.put("SOURCE_LOG_POS", stopped.channel("Exec_Source_Log_Pos"));
+            }
+            session.run(server.changeSourceSql(ChannelOptions.toSql(server, options)), deadline);
+        } finally {
+            cleanUp();
+        }
+    }
+
+    /** False if the source rejects the account, which may have been dropped or given a new password since the adoption. */
+    private boolean canLogIn(HostPort source, Credentials account) throws EngineException {
+        try (RemoteMysqlConnection connection = local.openRemoteSession(source, account, deadline)) {
+            connection.quit();
+            return true;
+        } catch (IOException | MysqlException e) {
+            if (e instanceof MysqlException cause && cause.kind() == MysqlException.Kind.REJECTED && !cause.isTooManyConnections()) {
+                LOG.warn("{} rejects the original replication account ({}); the replica keeps the agent's", source, e.getMessage());
+                return false;
+            }
+            throw new EngineException("testing the original replication account at " + source + ": " + e.getMessage(), e);
+        }
+    }
+}

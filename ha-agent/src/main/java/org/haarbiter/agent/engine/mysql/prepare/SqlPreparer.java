@@ -1,0 +1,253 @@
+package org.haarbiter.agent.engine.mysql.prepare;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ServerCommands;
+import org.haarbiter.agent.engine.ServerPreparer;
+import org.haarbiter.agent.engine.mysql.checks.RequiredSetting;
+import org.haarbiter.agent.engine.mysql.client.LocalServer;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.model.ServerChange.Purpose;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The {@link ServerPreparer} for MySQL and MariaDB. Each call opens its own session, and plans from the server's current state. */
+public final class SqlPreparer implements ServerPreparer {
+    private static final Logger LOG = LoggerFactory.getLogger(SqlPreparer.class);
+
+    private final LocalServer local;
+    private final OriginalsRecorder originals;
+    private final ServerCommands commands;
+    private final Runnable onChange;
+
+    private interface Task {
+        void run(SqlServerState server, MysqlConnection session, long deadline) throws EngineException, MysqlException;
+    }
+
+    /** Creates a preparer that calls {@code onChange}, which must not block, when earlier checks of the server are outdated. */
+    public SqlPreparer(LocalServer local, OriginalsRecorder originals, Runnable onChange) {
+        this.local = local;
+        this.originals = originals;
+        this.commands = local.settings().rebuild().commands();
+        this.onChange = onChange;
+    }
+
+    private void withServer(String operation, Duration timeout, Task task) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        try (MysqlConnection session = local.openSession(deadline)) {
+            String rejection = local.dialect().versionRejection(session.serverVersion());
+            if (rejection != null) {
+                throw new EngineException(rejection);
+            }
+            task.run(SqlServerState.read(session, deadline), session, deadline);
+        } catch (MysqlException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public List<ServerChange> plan(Purpose purpose, Duration timeout) throws EngineException {
+        List<ServerChange> changes = new ArrayList<>();
+        SqlOriginals stored = originals.read();
+        if (stored.has(SqlOriginals.CLEANUP)) {
+            changes.add(new ServerChange("last online change", "interrupted", "finished", Method.ONLINE, 1, ""));
+        }
+        withServer("reading the server's settings", timeout, (server, session, deadline) -> changes.addAll(
+                purpose == Purpose.ADOPTION
+                        ? adoptionPlan(server).changes(commands.configureCommand() != null && !isInstalled(managedLines(server)))
+                        : releaseChanges(server, ChannelOptions.read(server, session, deadline), stored)));
+        if (stored.has(SqlOriginals.RESTART_VARIABLES)) {
+            changes.add(new ServerChange("last restart", "interrupted", "finished", Method.RESTART, 0, ""));
+        }
+        for (ServerChange change : changes) {
+            if (change.method() == Method.RESTART && commands.stopCommand() == null) {
+                throw new EngineException("Changing " + change.setting() + " needs a restart. Set server.stop-command and"
+                        + " server.start-command in the agent's settings.");
+            }
+        }
+        return changes;
+    }
+
+    private SqlAdoptionPlan adoptionPlan(SqlServerState server) throws EngineException {
+        SqlAdoptionPlan plan = new SqlAdoptionPlan(server);
+        String rejection = plan.rejection();
+        if (rejection != null && !originals.read().has(SqlOriginals.CLEANUP)) {
+            throw new EngineException(rejection);
+        }
+        if (commands.configureCommand() == null && plan.needsConfigFile()) {
+            throw new EngineException("The server's configuration file must be changed, but server.configure-command is not set."
+                    + " Set it in the agent's settings, or install conf/" + local.dialect().name().toLowerCase(Locale.ROOT)
+                    + "-fenced.cnf and restart the server (docs/how-to/prepare-mysql.md).");
+        }
+        return plan;
+    }
+
+    private List<ServerChange> releaseChanges(SqlServerState server, Map<String, String> channel, SqlOriginals stored) throws EngineException {
+        if (!stored.has(SqlOriginals.ROLE) && !local.isAdopted()) {
+            return List.of();
+        }
+        SqlReleasePlan plan = new SqlReleasePlan(server, stored);
+        List<ServerChange> changes = new ArrayList<>(plan.steps().stream().map(SqlStep::change).toList());
+        ChannelOptions.toRestore(server, channel, stored).forEach((name, value) -> changes.add(new ServerChange(
+                server.translate(name), channel.getOrDefault(name, ""), value, Method.ONLINE, SqlReleasePlan.CHANNEL_STAGE, "")));
+        changes.sort(Comparator.comparingInt(ServerChange::stage));
+        if (stored.has(SqlOriginals.CONFIG)) {
+            List<String> remaining = plan.remainingConfigLines();
+            if (!isInstalled(remaining)) {
+                changes.addAll(0, plan.restarts());
+                changes.add(new ServerChange(SqlAdoptionPlan.CONFIG_FILE.setting(), SqlAdoptionPlan.CONFIG_FILE.desired(), "", Method.CONFIG_FILE, 0,
+                        remaining.isEmpty() ? "" : String.join(", ", remaining) + " stays unless the server returns to its original role."));
+            }
+        }
+        return changes;
+    }
+
+    @Override
+    public void applyOnline(Purpose purpose, int stage, Duration timeout) throws EngineException {
+        if (purpose == Purpose.RELEASE && !originals.read().has(SqlOriginals.ROLE)) {
+            return;
+        }
+        withServer("changing the server's settings", timeout, (initial, session, deadline) -> {
+            OnlineChanges online = new OnlineChanges(local, originals, session, deadline);
+            online.cleanUp();
+            if (purpose == Purpose.ADOPTION) {
+                adoptionPlan(initial);
+                originals.recordAll(initial, session, deadline);
+            }
+            for (int current = 1; current <= stage; current++) {
+                SqlServerState server = SqlServerState.read(session, deadline);
+                if (purpose == Purpose.RELEASE && current == SqlReleasePlan.CHANNEL_STAGE) {
+                    online.restoreChannel(server);
+                }
+                for (SqlStep step : purpose == Purpose.ADOPTION ? new SqlAdoptionPlan(server).steps() : new SqlReleasePlan(server, originals.read()).steps()) {
+                    if (step.stage() == current) {
+                        online.apply(server, step);
+                    }
+                }
+            }
+        });
+        onChange.run();
+    }
+
+    @Override
+    public void configure(Purpose purpose, Duration timeout) throws EngineException {
+        withServer("configuring the server", timeout, (server, session, deadline) -> {
+            if (purpose == Purpose.ADOPTION && commands.configureCommand() != null) {
+                originals.recordAll(server, session, deadline);
+                install(managedLines(server), session, deadline);
+                local.setConfigInstalled(true);
+            } else if (purpose == Purpose.RELEASE && originals.read().has(SqlOriginals.CONFIG)) {
+                install(new SqlReleasePlan(server, originals.read()).remainingConfigLines(), session, deadline);
+                local.setConfigInstalled(false);
+            }
+        });
+        onChange.run();
+    }
+
+    private List<String> managedLines(SqlServerState server) throws EngineException {
+        return new SqlAdoptionPlan(server)
+                .configLines(server.isOn("log_bin") && !originals.read().get(SqlOriginals.VARIABLE + "log_bin").equals("OFF"));
+    }
+
+    /** The managed configuration without the variables that only a restart restores. The server still starts read-only. */
+    private List<String> transitionalLines(SqlServerState server) throws EngineException {
+        List<String> lines = managedLines(server);
+        for (RequiredSetting setting : RequiredSetting.of(server.dialect())) {
+            if (setting.method() != Method.ONLINE && server.variables().containsKey(setting.name())) {
+                lines.removeIf(line -> line.startsWith(setting.name() + "="));
+            }
+        }
+        return lines;
+    }
+
+    private boolean isInstalled(List<String> lines) throws EngineException {
+        return originals.read().get(SqlOriginals.CONFIG).equals(String.join("\n", lines));
+    }
+
+    /** Installs the lines. MySQL's persisted variables override every file, so those that conflict are set aside meanwhile. */
+    private void install(List<String> lines, MysqlConnection session, long deadline) throws EngineException, MysqlException {
+        Map<String, String> settings = new TreeMap<>();
+        lines.forEach(line -> settings.put(line.replaceAll("^loose_|=.*", ""), line.substring(line.indexOf('=') + 1)));
+        originals.put(SqlOriginals.CONFIG, SqlOriginals.CONFIG_UNKNOWN);
+        LOG.info("changing the server: installing the configuration {}", lines);
+        commands.configure(lines, deadline);
+        if (local.dialect() == SqlDialect.MYSQL) {
+            Map<String, String> persisted = SqlServerState.toMap(
+                    session.run("SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.persisted_variables", deadline).get(0));
+            for (Map.Entry<String, String> variable : persisted.entrySet()) {
+                if (!settings.getOrDefault(variable.getKey(), variable.getValue()).equalsIgnoreCase(variable.getValue())) {
+                    originals.put(SqlOriginals.PERSISTED + variable.getKey(), variable.getValue());
+                    session.run("RESET PERSIST IF EXISTS " + variable.getKey(), deadline);
+                }
+            }
+            for (Map.Entry<String, String> variable : originals.read().section(SqlOriginals.PERSISTED).entrySet()) {
+                if (!settings.containsKey(variable.getKey()) && !persisted.containsKey(variable.getKey())) {
+                    session.run("SET PERSIST_ONLY " + variable.getKey() + "=" + SqlStep.literal(variable.getValue()), deadline);
+                }
+            }
+        }
+        originals.put(SqlOriginals.CONFIG, String.join("\n", lines));
+    }
+
+    @Override
+    public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
+        String operation = "restarting the server";
+        long end = System.nanoTime() + timeout.toNanos();
+        ServerRestart restart = new ServerRestart(local, originals, end);
+        boolean configured = local.isRunning();
+        if (configured) {
+            withServer(operation, timeout, (server, session, deadline) -> {
+                originals.recordAll(server, session, deadline);
+                restart.prepare(server, session, resumeReplication);
+                install(purpose == Purpose.ADOPTION ? managedLines(server) : transitionalLines(server), session, deadline);
+            });
+        }
+        try (MysqlConnection session = restart.stopAndStart()) {
+            SqlServerState server = SqlServerState.read(session, end);
+            if (!isInstalled(managedLines(server))) {
+                // The server is still managed, and may crash as the primary before the release ends.
+                install(managedLines(server), session, end);
+            }
+            restart.finish(server, session);
+            if (configured) {
+                verifyRestart(purpose, server);
+            }
+        } catch (MysqlException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        }
+        onChange.run();
+    }
+
+    /** Prevents endless restarts for a setting that a restart does not change. */
+    private void verifyRestart(Purpose purpose, SqlServerState server) throws EngineException {
+        if (purpose == Purpose.RELEASE) {
+            for (ServerChange change : new SqlReleasePlan(server, originals.read()).restarts()) {
+                LOG.info("{} stays {}, because the server's own configuration now sets it", change.setting(), change.current());
+                originals.put(SqlOriginals.VARIABLE + change.setting(), change.current());
+            }
+        } else if (new SqlAdoptionPlan(server).needsConfigFile()) {
+            throw new EngineException("The restarted server does not have the settings that server.configure-command installed."
+                    + " Check that it reads that file last, and that no command-line option overrides it.");
+        }
+    }
+
+    @Override
+    public void finishRelease() throws EngineException {
+        SqlOriginals stored = originals.read();
+        originals.delete();
+        if (stored.get(SqlOriginals.CONFIG).equals(SqlAdoptionPlan.LOG_BIN_LINE)) {
+            // The next adoption replaces the file, and must not drop this line.
+            originals.put(SqlOriginals.VARIABLE + "log_bin", "OFF");
+        }
+    }
+}

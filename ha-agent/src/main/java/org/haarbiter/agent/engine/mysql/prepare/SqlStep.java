@@ -1,0 +1,86 @@
+package org.haarbiter.agent.engine.mysql.prepare;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.haarbiter.agent.engine.mysql.client.SqlLiterals;
+import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerChange.Method;
+
+/**
+ * An online change and its statements.
+ *
+ * @param precondition what must hold before the statements run
+ * @param statements the statements that make the change
+ * @param cleanup the statements that follow even after a failure, such as those that start replication again
+ */
+record SqlStep(ServerChange change, Precondition precondition, List<String> statements, List<String> cleanup) {
+    /** The stage that changes gtid_mode last. */
+    static final int LAST_GTID_STAGE = 6;
+
+    private static final int FIRST_GTID_STAGE = 3;
+    private static final List<String> GTID_MODES = List.of("OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON");
+
+    enum Precondition {
+        NONE,
+        /** No client has run a statement that GTIDs forbid. */
+        NO_GTID_VIOLATIONS,
+        /** The replica has applied every transaction that began under its source's previous gtid_mode. */
+        CAUGHT_UP
+    }
+
+    /** Sets a global variable, and pauses the replication thread that would reject or ignore the change. */
+    static SqlStep set(SqlServerState server, String name, String from, String to, int stage, String reason) {
+        List<String> statements = new ArrayList<>();
+        List<String> cleanup = new ArrayList<>();
+        if (server.isMysql() && name.equals("binlog_format") && (server.isReplica() || server.hasOtherChannels())) {
+            statements.add("STOP REPLICA SQL_THREAD");
+            cleanup.addAll(server.resumeSql(true));
+            cleanup.addAll(server.resumeSql(false));
+        } else if (server.isReplica() && name.equals(server.semiSync("replica_enabled"))) {
+            statements.add(server.stopSql("IO_THREAD"));
+            cleanup.addAll(server.resumeSql(true));
+        }
+        statements.add("SET GLOBAL " + name + "=" + literal(to));
+        return new SqlStep(new ServerChange(name, from, to, Method.ONLINE, stage, reason), Precondition.NONE, statements, cleanup);
+    }
+
+    /** Installs or uninstalls a MySQL plugin. Both write to a table, which super_read_only forbids; read_only stays on. */
+    static SqlStep plugin(boolean superReadOnly, ServerChange change, String sql) {
+        return superReadOnly
+                ? new SqlStep(change, Precondition.NONE, List.of("SET GLOBAL super_read_only=OFF", sql), List.of("SET GLOBAL super_read_only=ON"))
+                : new SqlStep(change, Precondition.NONE, List.of(sql), List.of());
+    }
+
+    /**
+     * Changes gtid_mode one value at a time, in either direction. The primary takes the last value after its replicas: it could
+     * not send them its older transactions afterwards.
+     */
+    static List<SqlStep> gtidMode(SqlServerState server, String from, String to, String reason) {
+        List<String> modes = new ArrayList<>(GTID_MODES);
+        if (modes.indexOf(from) > modes.indexOf(to)) {
+            Collections.reverse(modes);
+        }
+        List<SqlStep> steps = new ArrayList<>();
+        for (int i = modes.indexOf(from) + 1; i <= modes.indexOf(to); i++) {
+            boolean last = i == modes.size() - 1;
+            int stage = last && !server.isReplica() ? LAST_GTID_STAGE : FIRST_GTID_STAGE + i - 1;
+            SqlStep step = set(server, "gtid_mode", modes.get(i - 1), modes.get(i), stage, last ? reason : "");
+            steps.add(last && server.isReplica() ? step.requiring(Precondition.CAUGHT_UP) : step);
+        }
+        return steps;
+    }
+
+    /** A variable's value in a SET statement, which rejects quoted numbers. */
+    static String literal(String value) {
+        return value.matches("-?\\d+(\\.\\d+)?|ON|OFF") ? value : SqlLiterals.quote(value);
+    }
+
+    SqlStep requiring(Precondition condition) {
+        return new SqlStep(change, condition, statements, cleanup);
+    }
+
+    int stage() {
+        return change.stage();
+    }
+}
