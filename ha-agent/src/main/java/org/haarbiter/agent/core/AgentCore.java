@@ -313,6 +313,10 @@ public final class AgentCore {
         if (!heartbeats.isAcceptable(response, currentGoal)) {
             return;
         }
+        if (newGoal.released()) {
+            onRelease(response, nowNanos);
+            return;
+        }
         heartbeats.recordResponse(response, nowNanos);
         if (currentGoal == null || currentGoal.role() != newGoal.role() || currentGoal.epoch() != newGoal.epoch()) {
             reconciler.onGoalChanged(newGoal);
@@ -345,6 +349,23 @@ public final class AgentCore {
         if (sentNanos != Long.MIN_VALUE) {
             lease.extend(newGoal.epoch(), sentNanos + AgentTimeouts.nanos(newGoal.leaseMillis()));
         }
+    }
+
+    /** Stops enforcing a role, and leaves the server as it is. The agent then behaves as if it had never been adopted. */
+    private void onRelease(HeartbeatResponse response, long nowNanos) {
+        Goal release = response.goal();
+        // A restored log may repeat a release that a later adoption has superseded. A running step, above all a fence, would change
+        // the server after the masters have stopped managing it, so they must see its result first.
+        if (release.epoch() < stamp.epoch() || !reconciler.isIdle()) {
+            return;
+        }
+        heartbeats.recordResponse(response, nowNanos);
+        goal = Goal.ofRelease(release.term(), 0, release.task());
+        stamp = EpochStamp.NONE;
+        lease.reset();
+        requester.onLeaderResponse();
+        completeness.onObserveGoal();
+        reconciler.onReleased();
     }
 
     /** The current goal; null before the first. */

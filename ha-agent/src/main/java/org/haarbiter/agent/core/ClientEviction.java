@@ -73,6 +73,11 @@ final class ClientEviction {
         }
     }
 
+    /** Ends the eviction early. */
+    void cancel() {
+        reset(false);
+    }
+
     private void reset(boolean primary) {
         roleUnknown = false;
         wasPrimary = primary;

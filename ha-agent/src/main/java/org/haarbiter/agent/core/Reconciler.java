@@ -124,7 +124,8 @@ final class Reconciler {
         return isIdle() && failure == null;
     }
 
-    private boolean isIdle() {
+    /** True if no step is running or awaits its confirmation. */
+    boolean isIdle() {
         return runningStep == null && !fencing && unconfirmed == null;
     }
 
@@ -223,6 +224,14 @@ final class Reconciler {
         retryNanos = Long.MIN_VALUE;
         failure = null;
         rebuilt &= goal.role() != TargetRole.REPLICA && goal.role() != TargetRole.PRIMARY;
+    }
+
+    /** Forgets all steps and their effects, because the agent no longer enforces a role. */
+    void onReleased() {
+        reset();
+        state = EnforcementState.initial(false);
+        failure = null;
+        eviction.cancel();
     }
 
     // Step selection.

@@ -1,10 +1,12 @@
 package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
@@ -89,6 +91,21 @@ final class AdoptionMarker {
         } catch (RejectedExecutionException e) {
             LOG.debug("the agent is stopping", e);
         }
+    }
+
+    /** Deletes the marker, after any write that is still queued. The result fails with an {@link UncheckedIOException}. */
+    CompletableFuture<Void> delete() {
+        writtenInstance = "";
+        return CompletableFuture.runAsync(() -> {
+            Path parent = directory.get();
+            try {
+                if (parent != null && Files.exists(parent.resolve(name), LinkOption.NOFOLLOW_LINKS)) {
+                    DurableFiles.delete(parent.resolve(name));
+                }
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }, diskExecutor);
     }
 
     /** The problem if the last attempt to read or write the marker failed; otherwise null. */

@@ -194,8 +194,15 @@ public final class AgentLoop implements AutoCloseable {
             core.onResponse(response, ticker.nanos());
             if (isManaged()) {
                 engine.markAdopted();
+            } else if (isReleased()) {
+                engine.markReleased();
             }
         });
+    }
+
+    private boolean isReleased() {
+        Goal goal = core.goal();
+        return goal != null && goal.released();
     }
 
     /** True if the current goal allows the agent to modify its server. Call on the loop thread. */

@@ -1,12 +1,14 @@
 package org.haarbiter.agent.daemon;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -82,6 +84,7 @@ public final class AgentNode implements AutoCloseable {
     private final ConnectivityChecker connectivityChecker;
     private final StateDirectoryProbe stateProbe;
     private final AdoptionMarker adoption;
+    private final PreparationRunner preparation;
     private final ExecutorService adoptionWriter =
             Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-adoption"));
 
@@ -90,6 +93,9 @@ public final class AgentNode implements AutoCloseable {
     private EpochStamp storedStamp;
     private boolean persistingEpoch;
     private boolean serverSeen;
+    /** The deletion of the files that record the adoption; null unless the group is released. */
+    private @Nullable CompletableFuture<Void> adoptionDeletion;
+
     private @Nullable Problem epochProblem;
 
     /**
@@ -121,6 +127,7 @@ public final class AgentNode implements AutoCloseable {
         if (storedStamp.epoch() > 0) {
             engine.markAdopted();
         }
+        this.preparation = new PreparationRunner(engine::preparer, stateDirectory, Ticker.SYSTEM);
         this.leaseHandover = new LeaseHandoverFile(stateDirectory);
         this.completenessFile = new CompletenessFile(stateDirectory);
         long handedOverNanos = leaseHandover.consume(TimeUnit.MILLISECONDS.toNanos(timing.leaseMillis()));
@@ -273,6 +280,13 @@ public final class AgentNode implements AutoCloseable {
         }
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();
+        if (goal == null || !goal.released()) {
+            adoptionDeletion = null;
+            preparation.update(goal, report);
+        } else if (forgetAdoption()) {
+            // The result of the task tells the masters that neither the next agent nor the stop hook would fence the server.
+            preparation.update(goal, report);
+        }
         if (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING) {
             // Only on first contact: a node that is elected later must wait for its goal instead of fencing
             // immediately.
@@ -285,6 +299,45 @@ public final class AgentNode implements AutoCloseable {
                     goal != null && goal.role() != TargetRole.OBSERVE,
                     instance -> loop.post(() -> core.markPreviouslyAdopted(instance)));
         }
+    }
+
+    /** Deletes the files that record the adoption, and retries after a failure. Returns true once they are gone. */
+    private boolean forgetAdoption() {
+        if (persistingEpoch) {
+            return false;
+        }
+        CompletableFuture<Void> deletion = adoptionDeletion;
+        if (deletion == null || deletion.isCompletedExceptionally()) {
+            storedStamp = EpochStamp.NONE;
+            deletion = CompletableFuture.allOf(adoption.delete(), CompletableFuture.runAsync(this::deleteEpoch, epochWriter))
+                    .whenComplete((done, error) -> loop.post(() -> onAdoptionDeleted(error)));
+            adoptionDeletion = deletion;
+        }
+        return deletion.isDone() && !deletion.isCompletedExceptionally();
+    }
+
+    private void deleteEpoch() {
+        try {
+            epochFile.delete();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void onAdoptionDeleted(@Nullable Throwable error) {
+        if (error == null) {
+            LOG.info("the group is released: this agent no longer enforces a role");
+            epochProblem = null;
+            return;
+        }
+        Problem problem = Problem.warning(
+                ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
+                "The agent cannot delete its record of the adoption: " + error.getMessage() + ".",
+                "Fix the permissions of that directory.");
+        if (!problem.equals(epochProblem)) {
+            LOG.error("{}", problem);
+        }
+        epochProblem = problem;
     }
 
     private void persistEpoch(EpochStamp stamp) {
@@ -348,6 +401,7 @@ public final class AgentNode implements AutoCloseable {
             connectivityChecker.onReplicationStatus(report.replication());
         }
         return withLinkProblems(report.withWatchdog(watchdog.status())
+                .withPreparation(preparation.status(report.instance()))
                 .withEligibility(
                         report.eligibility().withConnectivityFailures(connectivityChecker.connectivityFailures())));
     }
@@ -487,6 +541,7 @@ public final class AgentNode implements AutoCloseable {
         if (renewer != null) {
             renewer.close();
         }
+        preparation.close();
         masters.forEach(LinkClient::close);
         peers.close();
         linkLoop.close();

@@ -56,4 +56,9 @@ final class EpochFile {
     static boolean exists(Path directory) {
         return !Files.notExists(directory.resolve(NAME));
     }
+
+    /** Deletes the stamp, so that the next agent and the stop hook treat the member as never adopted. */
+    void delete() throws IOException {
+        DurableFiles.delete(file);
+    }
 }

@@ -17,6 +17,11 @@ public interface ServerPreparer {
     /** The changes that are still needed, in order; empty if there are none. Changes nothing. */
     List<ServerChange> plan(Purpose purpose, Duration timeout) throws EngineException;
 
+    /** Describes each replica that is connected to the server; empty if the probe reports them all, or there are none. */
+    default List<String> connectedReplicas(Duration timeout) throws EngineException {
+        return List.of();
+    }
+
     /**
      * Applies the online changes up to and including this stage. For a release, the agent has already stopped enforcing a role, and
      * the server keeps the role that it has.

@@ -289,6 +289,7 @@ final class AgentScenario {
         boolean sendsAcks = false;
         String position = "";
         String[] peers = {};
+        boolean released = false;
         boolean peerLease = true;
         long toSequence = sequence;
         long toSession = session;
@@ -305,11 +306,12 @@ final class AgentScenario {
                 case "position" -> position = parts[1];
                 case "peers" -> peers = parts[1].split(",");
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
+                case "released" -> released = line.yesOrNo(parts[1], parts[0]);
                 case "to" -> toSequence = line.number(parts[1], "a heartbeat");
                 case "session" -> toSession = line.number(parts[1], "a session");
                 default ->
                     throw line.error("unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                            + " required-acks, sends-acks, position, peers, peer-lease, to, session)");
+                            + " required-acks, sends-acks, position, peers, peer-lease, released, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -327,7 +329,7 @@ final class AgentScenario {
                 position,
                 peerList(peers, peerLease),
                 "the leader's goal");
-        agent.onResponse(new HeartbeatResponse(toSession, toSequence, goal), nowNanos);
+        agent.onResponse(new HeartbeatResponse(toSession, toSequence, released ? Goal.ofRelease(term, epoch, null) : goal), nowNanos);
     }
 
     private void stop(AgentCore agent) {

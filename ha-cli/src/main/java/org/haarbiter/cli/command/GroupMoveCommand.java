@@ -111,7 +111,7 @@ final class GroupMoveCommand extends MutatingCommand {
                     ExitCode.REJECTED,
                     "rejected: the masters of cluster " + from + " are too old for a move (upgrade them)");
         }
-        AdminCommand release = new AdminCommand.ReleaseGroup(group, to, view.epoch(), user(), reason());
+        AdminCommand release = new AdminCommand.HandOverGroup(group, to, view.epoch(), user(), reason());
         requireAccepted(plan(source, release), "cluster " + from);
         checkDns(from, fetchDns(source), fetchDns(target));
         sendToTarget(target, new AdminCommand.ReserveGroup(group, from, view.epoch(), user(), reason()));

@@ -89,6 +89,8 @@ public final class Hactl {
                     FailbackCommand.class),
             new Category(
                     "Groups and DNS",
+                    AdoptCommand.class,
+                    ReleaseCommand.class,
                     GroupCommand.class,
                     MemberCommand.class,
                     TrafficClassCommand.class,
@@ -211,7 +213,7 @@ public final class Hactl {
     }
 
     /** Runs one command and returns its exit code. */
-    static int run(CliEnvironment context, String... arguments) {
+    public static int run(CliEnvironment context, String... arguments) {
         Hactl hactl = new Hactl(context);
         try {
             return hactl.execute(hactl.commandLine(List.of(arguments)::contains).parseArgs(arguments));

@@ -32,6 +32,7 @@ import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.Eligibility;
@@ -471,6 +472,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 false,
                 () -> Views.dryRunResult(
                         arbiter.validate(checked(request), System.nanoTime(), System.currentTimeMillis())));
+    }
+
+    @Override
+    public CompletableFuture<TransitionView> transition(TransitionQuery query) {
+        return respond(false, () -> Views.transition(arbiter, query, System.nanoTime(), System.currentTimeMillis()));
     }
 
     @Override

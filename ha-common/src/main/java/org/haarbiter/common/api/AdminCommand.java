@@ -193,6 +193,23 @@ public sealed interface AdminCommand {
     /** Clears any of the three kinds of endpoint override. */
     record ClearEndpointOverride(String group, String member, String actor, String reason) implements EndpointScoped {}
 
+    /**
+     * Prepares the servers of an observed group and adopts it, or resumes that. Rejected until the agents have reported their plans,
+     * which the first attempt requests.
+     *
+     * @param noSwitchover keep the primary, even if it needs a restart
+     * @param ignoreUnmanagedReplicas proceed although replicas without an agent are connected to the primary
+     */
+    record Adopt(String group, boolean noSwitchover, boolean ignoreUnmanagedReplicas, String actor, String reason) implements AdminOnly {}
+
+    /**
+     * Stops managing a group and restores the settings of its servers, or resumes that. Rejected until the agents have reported their
+     * plans, which the first attempt requests.
+     *
+     * @param noSwitchover keep the primary, even if it needs a restart or is not the original primary
+     */
+    record Release(String group, boolean noSwitchover, String actor, String reason) implements AdminOnly {}
+
     /** Changes a group's policy. */
     record SetPolicy(String group, PolicyPatch policy, String actor, String reason) implements AdminOnly {}
 
@@ -220,16 +237,16 @@ public sealed interface AdminCommand {
     record ReserveGroup(String group, String from, long epoch, String actor, String reason) implements AdminOnly {}
 
     /**
-     * The second step of moving a group: the owning cluster releases it and leaves its DNS records unchanged.
+     * The second step of moving a group: the owning cluster hands it over and leaves its DNS records unchanged.
      *
      * @param to the cluster that will take the group over
      * @param expectedEpoch reject the command unless the group is at this epoch; 0 for any
      */
-    record ReleaseGroup(String group, String to, long expectedEpoch, String actor, String reason)
+    record HandOverGroup(String group, String to, long expectedEpoch, String actor, String reason)
             implements AdminOnly {}
 
     /**
-     * The last step of moving a group to this cluster. The caller asserts that the other cluster has released it.
+     * The last step of moving a group to this cluster. The caller asserts that the other cluster has handed it over.
      *
      * @param force proceed even if the group cannot be adopted immediately
      */

@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  * @param reason an explanation for the operator
  * @param otherMembers the addresses of the group's other members, by name, for the agent's periodic connectivity check
  * @param stamp the latest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted
+ * @param task the work on the server's settings; null unless an adoption or a release is planned or in progress
+ * @param released true if the agent must stop enforcing its role and forget the adoption; only with {@link TargetRole#OBSERVE}
  */
 public record Goal(
         long term,
@@ -40,7 +42,7 @@ public record Goal(
         PeerList peers,
         String reason,
         SortedMap<String, HostPort> otherMembers,
-        EpochStamp stamp) {
+        EpochStamp stamp, @Nullable PreparationTask task, boolean released) {
 
     /** Copies the members. */
     public Goal {
@@ -73,7 +75,7 @@ public record Goal(
                 peers,
                 reason,
                 Collections.emptySortedMap(),
-                EpochStamp.NONE);
+                EpochStamp.NONE, null, false);
     }
 
     /** A copy with these other members. */
@@ -91,7 +93,7 @@ public record Goal(
                 peers,
                 reason,
                 members,
-                stamp);
+                stamp, task, released);
     }
 
     /** A copy with this stamp. */
@@ -109,7 +111,7 @@ public record Goal(
                 peers,
                 reason,
                 otherMembers,
-                newStamp);
+                newStamp, task, released);
     }
 
     /** A copy with this primary position. */
@@ -127,7 +129,7 @@ public record Goal(
                 peers,
                 reason,
                 otherMembers,
-                stamp);
+                stamp, task, released);
     }
 
     /** True if the two differ at most in the primary's position. */
@@ -143,7 +145,9 @@ public record Goal(
                 && Objects.equals(peers, other.peers)
                 && reason.equals(other.reason)
                 && Objects.equals(otherMembers, other.otherMembers)
-                && stamp.equals(other.stamp);
+                && stamp.equals(other.stamp)
+                && Objects.equals(task, other.task)
+                && released == other.released;
     }
 
     /**
@@ -152,5 +156,21 @@ public record Goal(
      */
     public boolean supersedes(long acceptedTerm, long acceptedEpoch) {
         return term >= acceptedTerm || epoch > acceptedEpoch;
+    }
+
+    /** A copy with this task. */
+    public Goal withTask(@Nullable PreparationTask newTask) {
+        return new Goal(term, epoch, role, source, targetPosition, leaseMillis, requiredAcks, sendsAcks, primaryPosition, peers, reason, otherMembers, stamp, newTask, released);
+    }
+
+    /** A copy with this target position. */
+    public Goal withTargetPosition(String position) {
+        return new Goal(term, epoch, role, source, position, leaseMillis, requiredAcks, sendsAcks, primaryPosition, peers, reason, otherMembers, stamp, task, released);
+    }
+
+    /** The goal of a member whose group was released at this epoch. */
+    public static Goal ofRelease(long term, long epoch, @Nullable PreparationTask task) {
+        return new Goal(term, epoch, TargetRole.OBSERVE, null, "", 0, 0, false, "", PeerList.NONE, "the group is released",
+                Collections.emptySortedMap(), EpochStamp.NONE, task, true);
     }
 }

@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  *     starting refer to the node itself
  * @param problems the problems that the agent has detected, other than the promotion blockers in {@code eligibility}
  * @param eligibility the server's eligibility for promotion
+ * @param preparation the result of the goal's task; null if there is no task, or it is still running
  */
 public record MemberReport(
         Identity identity,
@@ -37,7 +38,7 @@ public record MemberReport(
         WatchdogStatus watchdog,
         @Nullable ClusterNode node,
         List<Problem> problems,
-        Eligibility eligibility)
+        Eligibility eligibility, @Nullable PreparationStatus preparation)
         implements ServerFacts {
 
     /** The {@link #priority} of a member that is promoted only as a last resort. */
@@ -46,6 +47,23 @@ public record MemberReport(
     /** Copies the list. */
     public MemberReport {
         problems = List.copyOf(problems);
+    }
+
+    /** Creates a report without the result of a task. */
+    public MemberReport(
+        Identity identity,
+        ServerStatus server,
+        ReplicationStatus replication,
+        Epochs epochs,
+        AckStatus ackStatus,
+        DataStatus data,
+        int priority,
+        PeerLeaseStatus peerLeaseStatus,
+        WatchdogStatus watchdog,
+        @Nullable ClusterNode node,
+        List<Problem> problems,
+        Eligibility eligibility) {
+        this(identity, server, replication, epochs, ackStatus, data, priority, peerLeaseStatus, watchdog, node, problems, eligibility, null);
     }
 
     /**
@@ -214,6 +232,7 @@ public record MemberReport(
                 && peerLeaseStatus.equalsIgnoringProgress(other.peerLeaseStatus)
                 && Objects.equals(watchdog, other.watchdog)
                 && Objects.equals(node, other.node)
+                && Objects.equals(preparation, other.preparation)
                 && Objects.equals(problems, other.problems)
                 && Objects.equals(eligibility, other.eligibility);
     }
@@ -243,7 +262,17 @@ public record MemberReport(
                 watchdog,
                 node,
                 problems,
-                eligibility);
+                eligibility, preparation);
+    }
+
+    /** A copy with this result of a task. */
+    public MemberReport withPreparation(@Nullable PreparationStatus status) {
+        return new MemberReport(identity, server, replication, epochs, ackStatus, data, priority, peerLeaseStatus, watchdog, node, problems, eligibility, status);
+    }
+
+    /** True if the server's replication source is this address. A host name matches only while a {@link #preparation} is reported. */
+    public boolean hasSource(HostPort address) {
+        return address.equals(source()) || (source() != null && preparation != null && preparation.sourceAddresses().contains(address));
     }
 
     /** A copy with other problems. */
@@ -270,7 +299,7 @@ public record MemberReport(
                 watchdog,
                 node,
                 problems,
-                eligibility);
+                eligibility, preparation);
     }
 
     /** A copy with this watchdog status. */
@@ -306,7 +335,7 @@ public record MemberReport(
                 watchdog,
                 node.without(nonServingNodes),
                 newProblems,
-                eligibility);
+                eligibility, preparation);
     }
 
     private MemberReport with(WatchdogStatus newWatchdog, List<Problem> newProblems, Eligibility newEligibility) {
@@ -322,6 +351,6 @@ public record MemberReport(
                 newWatchdog,
                 node,
                 newProblems,
-                newEligibility);
+                newEligibility, preparation);
     }
 }

@@ -23,11 +23,17 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
@@ -191,7 +197,7 @@ public final class MessageDecoder {
                 watchdog(message.getWatchdog()),
                 message.hasNode() ? node(kind, message.getNode()) : null,
                 identity.attributeProblems(problems("report.problems", message.getProblemsList())),
-                eligibility(identity, message.getEligibility()));
+                eligibility(identity, message.getEligibility()), message.hasPreparation() ? preparation(message.getPreparation()) : null);
     }
 
     /**
@@ -320,7 +326,7 @@ public final class MessageDecoder {
                 peers(message.getPeers()),
                 bounded("goal.reason", message.getReason(), WireLimits.MAX_TEXT),
                 otherMembers,
-                stamp("goal.stamp", message.getStamp()));
+                stamp("goal.stamp", message.getStamp()), message.hasTask() ? task(message.getTask()) : null, message.getReleased());
     }
 
     /**
@@ -561,5 +567,52 @@ public final class MessageDecoder {
             sanitized.add(bounded(field, text, WireLimits.MAX_TEXT));
         }
         return sanitized;
+    }
+
+    private static PreparationTask task(PreparationTaskMessage message) throws WireException {
+        return new PreparationTask(
+                nonNegative("goal.task.id", message.getId()),
+                constant("goal.task.purpose", Purpose.values(), message.getPurpose()),
+                constant("goal.task.action", Action.values(), message.getAction()),
+                (int) nonNegative("goal.task.stage", message.getStage()),
+                bounded("goal.task.instance", message.getInstance(), WireLimits.MAX_NAME));
+    }
+
+    private static PreparationStatus preparation(PreparationStatusMessage message) throws WireException {
+        String field = "report.preparation.";
+        List<ServerChange> changes = new ArrayList<>();
+        for (ServerChangeMessage change : message.getChangesList()) {
+            changes.add(new ServerChange(
+                    bounded(field + "setting", change.getSetting(), WireLimits.MAX_NAME),
+                    bounded(field + "current", change.getCurrent(), WireLimits.MAX_NAME),
+                    bounded(field + "desired", change.getDesired(), WireLimits.MAX_NAME),
+                    constant(field + "method", Method.values(), change.getMethod()),
+                    (int) nonNegative(field + "stage", change.getStage()),
+                    bounded(field + "reason", change.getReason(), WireLimits.MAX_PROBLEM_TEXT)));
+        }
+        List<HostPort> sources = new ArrayList<>();
+        for (HostPortMessage source : message.getSourceAddressesList()) {
+            sources.add(hostPort(field + "source_addresses", true, source));
+        }
+        List<String> replicas = new ArrayList<>();
+        for (String replica : message.getReplicasList()) {
+            replicas.add(bounded(field + "replicas", replica, WireLimits.MAX_NAME));
+        }
+        return new PreparationStatus(
+                nonNegative(field + "task_id", message.getTaskId()),
+                constant(field + "purpose", Purpose.values(), message.getPurpose()),
+                changes,
+                bounded(field + "error", message.getError(), WireLimits.MAX_TEXT),
+                sources,
+                replicas);
+    }
+
+    private static <E extends Enum<E>> E constant(String field, E[] constants, String name) throws WireException {
+        for (E constant : constants) {
+            if (constant.name().equals(name)) {
+                return constant;
+            }
+        }
+        throw new WireException(field, "'" + bounded(field, name, WireLimits.MAX_NAME) + "'", "one of " + List.of(constants));
     }
 }

@@ -16,9 +16,12 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.TargetRole;
@@ -232,11 +235,34 @@ public final class MessageEncoder {
         if (source != null) {
             message.setSource(encode(source));
         }
+        PreparationStatus preparation = report.preparation();
+        if (preparation != null) {
+            message.setPreparation(encode(preparation));
+        }
         ClusterNode node = report.node();
         if (node != null) {
             message.setNode(encode(node));
         }
         addProblems(report.problems(), message::addProblems);
+        return message.build();
+    }
+
+    private static PreparationStatusMessage encode(PreparationStatus status) {
+        PreparationStatusMessage.Builder message = PreparationStatusMessage.newBuilder()
+                .setTaskId(status.taskId())
+                .setPurpose(status.purpose().name())
+                .setError(truncate(status.error()));
+        for (ServerChange change : status.changes()) {
+            message.addChanges(ServerChangeMessage.newBuilder()
+                    .setSetting(TextSanitizer.truncate(change.setting(), WireLimits.MAX_NAME))
+                    .setCurrent(TextSanitizer.truncate(change.current(), WireLimits.MAX_NAME))
+                    .setDesired(TextSanitizer.truncate(change.desired(), WireLimits.MAX_NAME))
+                    .setMethod(change.method().name())
+                    .setStage(change.stage())
+                    .setReason(TextSanitizer.truncate(change.reason(), WireLimits.MAX_PROBLEM_TEXT)));
+        }
+        status.sourceAddresses().forEach(address -> message.addSourceAddresses(encode(address)));
+        status.replicas().forEach(replica -> message.addReplicas(TextSanitizer.truncate(replica, WireLimits.MAX_NAME)));
         return message.build();
     }
 
@@ -346,6 +372,16 @@ public final class MessageEncoder {
         goal.otherMembers()
                 .forEach((member, address) -> message.addOtherMembers(
                         NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
+        message.setReleased(goal.released());
+        PreparationTask task = goal.task();
+        if (task != null) {
+            message.setTask(PreparationTaskMessage.newBuilder()
+                    .setId(task.id())
+                    .setPurpose(task.purpose().name())
+                    .setAction(task.action().name())
+                    .setStage(task.stage())
+                    .setInstance(task.instance()));
+        }
         HostPort source = goal.source();
         if (source != null) {
             message.setSource(encode(source));

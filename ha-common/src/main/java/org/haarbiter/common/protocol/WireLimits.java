@@ -8,7 +8,7 @@ public final class WireLimits {
     public static final int MAX_PEER_FRAME_BYTES = 8 << 10;
     /**
      * The maximum number of fields in a frame, including nested ones. With all lists at their limits there are about
-     * 2,800.
+     * 3,900.
      */
     public static final int MAX_FIELDS = 5_000;
     /** The maximum length of a group, member, site or engine name, an identity or a version. */

@@ -20,10 +20,16 @@ import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerLeaseStatus;
 import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
@@ -87,7 +93,7 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         random.nextBoolean(),
                         new ConfigSnapshot(text(20), texts(), texts()),
-                        new PriorPosition(position(kind), count(), random.nextBoolean())));
+                        new PriorPosition(position(kind), count(), random.nextBoolean())), random.nextBoolean() ? null : preparation());
     }
 
     private TreeMap<String, String> texts() {
@@ -135,7 +141,7 @@ public final class RandomMessages {
                 new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean()),
                 text(WireLimits.MAX_TEXT),
                 addresses(),
-                stamp());
+                stamp(), random.nextBoolean() ? null : task(), random.nextBoolean());
     }
 
     private EpochStamp stamp() {
@@ -209,5 +215,19 @@ public final class RandomMessages {
 
     private <T> T pick(T[] values) {
         return List.of(values).get(random.nextInt(values.length));
+    }
+
+    private PreparationTask task() {
+        return new PreparationTask(random.nextInt(1_000), oneOf(Purpose.values()), oneOf(Action.values()), random.nextInt(5), "process-" + random.nextInt());
+    }
+
+    private PreparationStatus preparation() {
+        return new PreparationStatus(random.nextInt(1_000), oneOf(Purpose.values()),
+                List.of(new ServerChange("sync_binlog", "0", "1", oneOf(Method.values()), random.nextInt(5), "A reason.")),
+                "error " + random.nextInt(), List.of(new HostPort("10.0.0.1", 3306)), List.of("10.0.0.2:3306"));
+    }
+
+    private <T> T oneOf(T[] values) {
+        return values[random.nextInt(values.length)];
     }
 }

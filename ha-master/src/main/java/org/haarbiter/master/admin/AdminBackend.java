@@ -16,6 +16,7 @@ import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.jspecify.annotations.Nullable;
 
@@ -45,6 +46,9 @@ public interface AdminBackend {
 
     /** Plans a switch as if it started now; fails as {@link #group} does, and if the group is not adopted. */
     CompletableFuture<PlanView> plan(PlanQuery query);
+
+    /** The plan or the progress of an adoption or a release; fails as {@link #group} does. */
+    CompletableFuture<TransitionView> transition(TransitionQuery query);
 
     /** Returns one site; fails with {@link AdminException.Kind#NOT_FOUND} if the site has no members. */
     CompletableFuture<SiteView> site(String name, boolean local);
@@ -137,4 +141,11 @@ public interface AdminBackend {
             @Nullable String kind,
             @Nullable String actor,
             @Nullable String member) {}
+
+    /**
+     * The adoption or release to describe.
+     *
+     * @param plan {@code adopt} or {@code release} for the plan of that command; null for the progress of the latest one
+     */
+    record TransitionQuery(String group, @Nullable String plan, boolean noSwitchover, boolean ignoreUnmanagedReplicas) {}
 }

@@ -20,6 +20,7 @@ import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.master.admin.Route.Access;
 import org.haarbiter.master.admin.Route.Call;
@@ -56,6 +57,11 @@ final class RouteTable {
             QueryParameter.choice("kind", List.of("switchover", "failover"), "The kind of switch.");
     private static final QueryParameter TARGET =
             QueryParameter.text("to", "The member to promote. The default is the best candidate.");
+    private static final QueryParameter PLAN = QueryParameter.choice(
+            "plan", List.of("none", "adopt", "release"), "Return the plan of this command instead of the progress. Repeat the request while the state is `planning`.");
+    private static final QueryParameter NO_SWITCHOVER = QueryParameter.flag("noSwitchover", "Plan to keep the current primary.");
+    private static final QueryParameter IGNORE_UNMANAGED =
+            QueryParameter.flag("ignoreUnmanagedReplicas", "Plan an adoption although some replicas have no agent.");
     private static final QueryParameter VERIFY = QueryParameter.flag(
             "verify", "Query every authoritative server now instead of reporting the last verification.");
 
@@ -94,6 +100,15 @@ final class RouteTable {
                             call.name(), "failover".equals(call.text(SWITCH_KIND)), call.text(TARGET))),
                     SWITCH_KIND,
                     TARGET),
+            view(
+                    "/v1/groups/{name}/transition",
+                    TransitionView.class,
+                    "Returns the progress of a group's adoption or release, or the plan for one.",
+                    (backend, call) -> backend.transition(new AdminBackend.TransitionQuery(
+                            call.name(), "none".equals(call.text(PLAN)) ? null : call.text(PLAN), call.flag(NO_SWITCHOVER), call.flag(IGNORE_UNMANAGED))),
+                    PLAN,
+                    NO_SWITCHOVER,
+                    IGNORE_UNMANAGED),
             view(
                     "/v1/sites/{name}",
                     SiteView.class,

@@ -23,14 +23,17 @@ import org.haarbiter.common.api.PlanView;
 import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.api.SiteSummary;
 import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.VerificationResult;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.state.AuditEvent;
@@ -128,6 +131,22 @@ public final class Views {
             throws AdminException {
         requireGroup(arbiter, query.group());
         return PlanViewBuilder.build(arbiter, masterInfo, query, desiredRecords, nowNanos, timestampMillis);
+    }
+
+    /** See {@link AdminBackend#transition}. */
+    public static TransitionView transition(Arbiter arbiter, AdminBackend.TransitionQuery query, long nowNanos, long timestampMillis)
+            throws AdminException {
+        // A group that was just released is unknown until its agents report again.
+        if (!arbiter.state().transitions().containsKey(query.group())) {
+            requireGroup(arbiter, query.group());
+        }
+        GroupSnapshot snapshot = arbiter.snapshot(query.group(), nowNanos, timestampMillis);
+        if (query.plan() == null) {
+            return TransitionViewBuilder.progress(snapshot);
+        }
+        Purpose purpose = "adopt".equals(query.plan()) ? Purpose.ADOPTION : Purpose.RELEASE;
+        arbiter.requestPlans(query.group(), purpose, nowNanos);
+        return TransitionViewBuilder.plan(snapshot, purpose, query.noSwitchover(), query.ignoreUnmanagedReplicas());
     }
 
     /**

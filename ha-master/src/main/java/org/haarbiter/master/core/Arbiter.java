@@ -12,6 +12,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.master.core.commands.AddressCommands;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.CommandValidator;
@@ -395,6 +396,9 @@ public final class Arbiter {
     /** Validates a command. The caller proposes the entry of an accepted command like a decision. */
     public CommandOutcome submitCommand(AdminCommand command, long nowNanos, long timestampMillis) {
         String group = CommandTable.databaseGroup(command);
+        if (command instanceof AdminCommand.Adopt || command instanceof AdminCommand.Release) {
+            requestPlans(group, command instanceof AdminCommand.Adopt ? Purpose.ADOPTION : Purpose.RELEASE, nowNanos);
+        }
         if (hasPendingDecision(group) && CommandValidator.precheck(state, groups(), command, group) == null) {
             return CommandOutcome.rejected("a decision on group '" + group + "' is being committed; retry the command");
         }
@@ -403,6 +407,14 @@ public final class Arbiter {
             markProposed(trackers.getOrCreate(group), outcome.entry(), nowNanos);
         }
         return outcome;
+    }
+
+    /** Asks the group's agents to report their servers' pending changes for the next seconds. This changes no server and is not logged. */
+    public void requestPlans(String group, Purpose purpose, long nowNanos) {
+        GroupTracker tracker = trackers.get(group);
+        if (tracker != null) {
+            tracker.requestPlans(purpose, nowNanos);
+        }
     }
 
     /** The outcome that a command would have now. Has no side effects. */
@@ -526,7 +538,7 @@ public final class Arbiter {
         GroupTracker tracker = trackers.get(group);
         return tracker == null || state.isOwnedElsewhere(group)
                 ? null
-                : errorIsolation.runIsolated(group, () -> tracker.goal(member, term()));
+                : errorIsolation.runIsolated(group, () -> tracker.goal(state, member, term()));
     }
 
     /** As {@link #goal}, for a member whose group has been quiet since the member got its last goal. */

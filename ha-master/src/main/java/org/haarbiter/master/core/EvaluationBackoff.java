@@ -173,6 +173,7 @@ final class EvaluationBackoff {
                 && !group.maintenance()
                         .hasDeadlineBy(
                                 snapshot.timestampMillis() + snapshot.timeouts().heartbeatTimeoutMillis())
+                && snapshot.state().runningTransition(group.name()) == null
                 && !EvacuationRules.isMoveDesired(snapshot);
     }
 }

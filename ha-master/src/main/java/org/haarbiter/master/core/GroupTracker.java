@@ -12,6 +12,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.WindowedMax;
 import org.haarbiter.master.core.observed.EpochReports;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -27,6 +28,8 @@ import org.haarbiter.master.core.observed.UnconnectedAgents;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.ServingSelector;
+import org.haarbiter.master.core.rules.TransitionRules;
+import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MemberEntries;
@@ -39,6 +42,9 @@ import org.jspecify.annotations.Nullable;
  * One master's soft state for one group: the agents' reports and event timestamps. Confined to the arbiter's thread.
  */
 final class GroupTracker {
+
+    /** How long agents keep reporting a plan after an operator last asked for it. */
+    private static final long PREVIEW_NANOS = Timeouts.nanos(10_000);
     private final String name;
     private final Timeouts timeouts;
     private final long heartbeatTimeoutNanos;
@@ -89,6 +95,10 @@ final class GroupTracker {
     /** The latest time at which the log may have required acks for commits. */
     private long semiSyncUntilNanos = Long.MIN_VALUE;
 
+    /** The purpose whose plan an operator wants to see; null for none. */
+    private @Nullable Purpose preview;
+
+    private long previewRequestedNanos;
     private long overridesSinceNanos;
     private long dnsEpoch;
     private long dnsMicros;
@@ -144,6 +154,10 @@ final class GroupTracker {
                                     + ", probably of another arbiter cluster, and is ignored.",
                             "Correct 'masters' or 'group' in its settings. To add that server to this group instead, stop its agent and delete the file 'epoch' in its state directory.")
                     .withSubject(report.member());
+        }
+        if (preview != null && arrivedNanos - previewRequestedNanos > PREVIEW_NANOS) {
+            preview = null;
+            backoff.reset();
         }
         if (heartbeatFilter.isStale(heartbeat)) {
             return null;
@@ -499,6 +513,13 @@ final class GroupTracker {
         }
     }
 
+    /** See {@link Arbiter#requestPlans}. */
+    void requestPlans(Purpose purpose, long nowNanos) {
+        preview = purpose;
+        previewRequestedNanos = nowNanos;
+        backoff.reset();
+    }
+
     void onHookFinished(String veto) {
         hookVeto = veto;
     }
@@ -540,7 +561,7 @@ final class GroupTracker {
 
     /** See {@link Arbiter#goal}. */
     @Nullable
-    Goal goal(String member, long term) {
+    Goal goal(ClusterState state, String member, long term) {
         ReceivedReport lastReport = reportOf(member);
         // A member that is being removed may have returned in the meantime. It must not replicate and send acks.
         if (lastReport == null || isBeingRemoved(member) || waitsForPrimary(member)) {
@@ -548,7 +569,9 @@ final class GroupTracker {
         }
         Group group = adopted;
         Goal goal = GoalPlanner.goalFor(group, lastReport, reports(), history(), term, timeouts);
-        return group != null && isLogUnconfirmed() ? LogRecovery.restrict(goal, group, lastReport, epochs) : goal;
+        return group != null && isLogUnconfirmed()
+                ? LogRecovery.restrict(goal, group, lastReport, epochs)
+                : TransitionRules.adjust(goal, state, lastReport.report(), reports, preview);
     }
 
     /** See {@link GoalPlanner#refresh}. */

@@ -35,6 +35,7 @@ import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.api.SiteSummary;
 import org.haarbiter.common.api.SiteView;
 import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
@@ -288,6 +289,11 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 false,
                 (arbiter, masterInfo, now, timestampMillis) ->
                         Views.plan(arbiter, masterInfo, query, node.dns()::desiredRecords, now, timestampMillis));
+    }
+
+    @Override
+    public CompletableFuture<TransitionView> transition(TransitionQuery query) {
+        return runQuery(false, (arbiter, masterInfo, now, timestampMillis) -> Views.transition(arbiter, query, now, timestampMillis));
     }
 
     @Override

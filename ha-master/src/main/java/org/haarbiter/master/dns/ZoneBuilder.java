@@ -141,7 +141,10 @@ public final class ZoneBuilder {
             if (tombstone.equals(previous.tombstones().get(name))) {
                 return;
             }
-            if (tombstone.dnsRemoved()) {
+            Group released = tombstone.released();
+            if (released != null) {
+                put(released, builder);
+            } else if (tombstone.dnsRemoved()) {
                 put(name, new TreeMap<>(), builder);
                 namesByGroup.remove(name);
             } else {

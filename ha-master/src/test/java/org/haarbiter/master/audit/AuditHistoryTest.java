@@ -51,7 +51,7 @@ class AuditHistoryTest {
                 LongStream.rangeClosed(from, to)
                         .mapToObj(AuditHistoryTest::event)
                         .toList(),
-                Enrollments.NONE);
+                Enrollments.NONE, new TreeMap<>());
     }
 
     @Test

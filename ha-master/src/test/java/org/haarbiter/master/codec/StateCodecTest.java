@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -15,6 +16,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.PreparationTask.Action;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
@@ -40,6 +43,8 @@ import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.StaticRecords;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.TrafficClass;
+import org.haarbiter.master.core.state.Transition;
+import org.haarbiter.master.core.state.TransitionEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.junit.jupiter.api.Test;
 
@@ -76,7 +81,7 @@ class StateCodecTest {
     }
 
     /** One entry of each kind, ordered so that each changes the state. */
-    private static List<LogEntry> allEntries() {
+    private static List<LogEntry> entriesWithoutRelease() {
         TreeMap<String, Member> members = new TreeMap<>(Map.of("a", member("a", 1), "b", member("b", 2)));
         TreeMap<String, String> details = new TreeMap<>(Map.of("reported_a", "dead", "x_micros", "12"));
         TreeSet<HostPort> addresses =
@@ -291,6 +296,20 @@ class StateCodecTest {
                 new DnsEntries.SerialRaised(1_000, "me", "restored", 16),
                 new FleetEntries.FailoverSkipped("g", "rule ADOPT", "a is hung", new TreeMap<>(Map.of("a", "hung")), 16),
                 new FleetEntries.NoteAdded("g", 1, "me", "ticket 4711", 17));
+    }
+
+    /** The entries of {@link #entriesWithoutRelease}, and the adoption and release of another group. */
+    private static List<LogEntry> allEntries() {
+        List<LogEntry> entries = new ArrayList<>(entriesWithoutRelease());
+        TreeSet<String> names = new TreeSet<>(Set.of("a"));
+        entries.add(new MemberEntries.GroupAdopted("r", "mysql", PositionKind.MYSQL_GTID, Policy.LOSSLESS,
+                new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1/2", 0, ""), false, new TreeMap<>(Map.of("a", member("a", 1))), 0, 0, 0, "me", "trial", 18));
+        entries.add(new SwitchEntries.SwitchCompleted("r", 1, new TreeMap<>(), 18));
+        entries.add(new TransitionEntries.TransitionRequested("r", new Transition.Request(Purpose.RELEASE, true, names, "me"), "trial", 18));
+        entries.add(new TransitionEntries.TransitionAdvanced("r", 1, entries.size(), Transition.Stage.DETACHING,
+                new Transition.Assignment(Action.RESTART, 2, "boot/1/2", names, "restarting a"), true, 18));
+        entries.add(new TransitionEntries.GroupReleased("r", 1, "me", 18));
+        return entries;
     }
 
     @Test

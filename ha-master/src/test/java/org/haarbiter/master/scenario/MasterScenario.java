@@ -27,6 +27,8 @@ import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.scenario.ScenarioFile;
 import org.haarbiter.common.scenario.ScenarioLine;
@@ -80,7 +82,7 @@ final class MasterScenario {
     private static final String VERBS =
             "config, leader, step-down, partition, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, promote, switchover, failover, rebuild, remove, demote, pause,"
-                    + " resume, policy, ack, release, take-over, delete, register, schedule, confirm, unschedule, fence,"
+                    + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
                     + " restart-without-log, apply, backup, restore, dns-repair, problems, dns";
 
@@ -194,9 +196,12 @@ final class MasterScenario {
                     "resume",
                     "policy",
                     "ack",
-                    "release",
+                    "hand-over",
                     "take-over",
                     "delete" -> runCommand(line);
+            case "adopt" -> submit(requireLeader(line), new AdminCommand.Adopt(GROUP, line.arguments().contains("--no-switchover"),
+                    line.arguments().contains("--ignore-unmanaged-replicas"), "ann", "trial"));
+            case "release" -> submit(requireLeader(line), new AdminCommand.Release(GROUP, line.arguments().contains("--no-switchover"), "ann", "trial"));
             case "register" -> submit(requireLeader(line), registerCommand(line));
             case "schedule" ->
                 submit(
@@ -595,7 +600,7 @@ final class MasterScenario {
         if (args.size() != (needsArgument ? 1 : 0) && !(allowsArgument && args.size() == 1)) {
             throw line.error(
                     "must be promote MEMBER [--accept-data-loss], switchover [MEMBER], failover [MEMBER] [--accept-data-loss], demote MEMBER, rebuild MEMBER, remove MEMBER, policy DURABILITY,"
-                            + " delete, release, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
+                            + " delete, hand-over, take-over, ack, pause [fleet] [for MILLIS] or resume [fleet]");
         }
         AdminCommand command = switch (line.verb()) {
             case "promote" -> new AdminCommand.Promote(group, args.get(0), acceptDataLoss, 0, "ann", reason);
@@ -622,7 +627,7 @@ final class MasterScenario {
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
             case "delete" -> new AdminCommand.DeleteGroup(group, "ann", reason);
-            case "release" -> new AdminCommand.ReleaseGroup(group, "east", 0, "ann", reason);
+            case "hand-over" -> new AdminCommand.HandOverGroup(group, "east", 0, "ann", reason);
             case "take-over" -> new AdminCommand.TakeOverGroup(group, false, "ann", reason);
             case "ack" -> new AdminCommand.Ack(group, "ann", reason);
             default -> new AdminCommand.Resume(group.isEmpty() ? null : group, null, "ann", reason);
@@ -970,6 +975,7 @@ final class MasterScenario {
     }
 
     private static String describeGoal(Goal goal) {
+        PreparationTask task = goal.task();
         return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
                 + (goal.source() == null ? "" : ", source " + goal.source().host())
                 + (goal.sendsAcks() ? ", sends acks" : "")
@@ -983,6 +989,7 @@ final class MasterScenario {
                                 + (goal.peers().leaseEnabled()
                                         ? " (peer lease enabled)"
                                         : " (peer lease not enabled yet)"))
+                + (task == null || task.action() == Action.PLAN ? "" : ", task " + task.action())
                 + " (" + goal.reason() + ")";
     }
 

@@ -14,11 +14,16 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
@@ -37,7 +42,7 @@ final class ScenarioAgent {
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " rebuilding, errant, blocker, unsupported, disk-full, warning, info, unreachable, denied, purged,"
-                    + " elected-term, nodes, peer-lease-requested, electable, priority";
+                    + " elected-term, nodes, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
 
     private final String group;
     private final String name;
@@ -85,6 +90,10 @@ final class ScenarioAgent {
     private long rememberedEpoch;
     private EpochStamp stamp = EpochStamp.NONE;
     private boolean leaseGranted;
+    private @Nullable PreparationTask finishedTask;
+    private List<ServerChange> changes = List.of();
+    private String taskError = "";
+    private List<HostPort> sourceAddresses = List.of();
     private long leaseRequestMillis = -1;
     private boolean rebuilding;
     private String errantTransactions = "";
@@ -263,6 +272,13 @@ final class ScenarioAgent {
             case "unreachable" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));
             case "denied" ->
                 setConnectivityFailures(value, ConnectivityFailure.rejected("the account can't log in there"));
+            case "changes" -> changes = Stream.of(value.split(",", -1))
+                    .map(change -> change.matches("[1-9]")
+                            ? new ServerChange("online_" + change, "OFF", "ON", Method.ONLINE, Integer.parseInt(change), "")
+                            : new ServerChange(change, "OFF", "ON", line.oneOf(Method.class, change, setting), 0, ""))
+                    .toList();
+            case "task-error" -> taskError = value.equals("none") ? "" : value.replace('_', ' ');
+            case "source-resolves-to" -> sourceAddresses = List.of(address(value));
             case "purged" -> purged = value;
             case "elected-term" -> electedTerm = line.number(value, "a term; 0 for another node");
             case "nodes" -> nodes = List.of(value.split(",", -1));
@@ -274,8 +290,29 @@ final class ScenarioAgent {
         }
     }
 
+    private void runTask(@Nullable PreparationTask task) {
+        if (task != null && !task.equals(finishedTask) && taskError.isEmpty()) {
+            changes = changes.stream()
+                    .filter(change -> switch (task.action()) {
+                        case APPLY_ONLINE -> change.method() != Method.ONLINE || change.stage() > task.stage();
+                        case CONFIGURE -> change.method() != Method.CONFIG_FILE;
+                        case RESTART -> change.method() != Method.RESTART;
+                        case PLAN, FINISH -> true;
+                    })
+                    .toList();
+            process += task.action() == Action.RESTART ? 1 : 0;
+        }
+        finishedTask = task;
+    }
+
     /** The agent has converged to its goal. */
     void applyGoal(Goal goal) {
+        runTask(goal.task());
+        if (goal.released()) {
+            acceptedEpoch = 0;
+            writableEpoch = 0;
+            stamp = EpochStamp.NONE;
+        }
         switch (goal.role()) {
             case OBSERVE -> {}
             case PRIMARY -> {
@@ -335,7 +372,7 @@ final class ScenarioAgent {
             probedAfterSequence = 0;
         }
         acceptedTerm = goal.term();
-        acceptedEpoch = goal.epoch();
+        acceptedEpoch = goal.released() ? acceptedEpoch : goal.epoch();
         stamp = goal.stamp().isAfter(stamp) ? goal.stamp() : stamp;
         leasePeers = goal.peers().names();
         respondedSequence = sequence;
@@ -400,7 +437,7 @@ final class ScenarioAgent {
                         new Eligibility(blockers, connectivityFailures, GtidShorthand.expand(purged), lostMillis, empty)
                                 .withRejectsReads(rejectsReads)
                                 .withPrior(prior)
-                                .withConfig(config)));
+                                .withConfig(config), finishedTask == null ? null : new PreparationStatus(finishedTask.id(), finishedTask.purpose(), changes, taskError, sourceAddresses, List.of())));
     }
 
     /**

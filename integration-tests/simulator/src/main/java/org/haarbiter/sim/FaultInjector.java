@@ -115,7 +115,7 @@ final class FaultInjector {
     }
 
     private void moveGroup(SimGroup group) {
-        world.command(new AdminCommand.ReleaseGroup(group.name, "other", 0, "operator", "group move"));
+        world.command(new AdminCommand.HandOverGroup(group.name, "other", 0, "operator", "group move"));
         schedule(20, 200, () -> {
             if (world.invariants.latestState().isOwnedElsewhere(group.name)) {
                 world.takeOver(group);

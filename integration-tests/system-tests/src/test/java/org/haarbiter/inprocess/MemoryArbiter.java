@@ -32,6 +32,7 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.dns.memory.MemoryDns;
 import org.haarbiter.dns.rfc2136.Rfc2136Settings;
 import org.haarbiter.master.admin.ConsoleSettings;
+import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.MassFailureSettings;
@@ -86,6 +87,9 @@ final class MemoryArbiter implements AutoCloseable {
     /** The console settings for masters that start later. */
     ConsoleSettings console = ConsoleSettings.DEFAULTS;
 
+    /** The adoption mode of masters that start later. */
+    AdoptionMode adoption = AdoptionMode.AUTOMATIC;
+
     MemoryArbiter(Path directory, Timing timing, int masterCount) throws IOException {
         this.directory = directory;
         this.timing = timing;
@@ -121,7 +125,7 @@ final class MemoryArbiter implements AutoCloseable {
                         new MasterSettings.Backups(home.resolve("backups"), 0, 1)),
                 timing,
                 new MasterSettings.DecisionSettings(
-                        DefaultPolicies.of(Policy.LOSSLESS),
+                        DefaultPolicies.of(Policy.LOSSLESS).withAdoption(adoption),
                         10_000,
                         QuorumLossPolicy.PEER_LEASE,
                         5_000,

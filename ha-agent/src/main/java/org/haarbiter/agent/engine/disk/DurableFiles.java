@@ -53,4 +53,11 @@ public final class DurableFiles {
         Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE);
         syncDirectory(file.toAbsolutePath().resolveSibling(""));
     }
+
+    /** Deletes a file if it exists, so that it does not return after a host crash. */
+    public static void delete(Path file) throws IOException {
+        if (Files.deleteIfExists(file)) {
+            syncDirectory(file.toAbsolutePath().resolveSibling(""));
+        }
+    }
 }

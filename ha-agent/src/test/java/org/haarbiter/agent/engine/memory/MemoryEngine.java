@@ -18,6 +18,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.probe.ProbeException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
@@ -131,6 +132,11 @@ public final class MemoryEngine implements Engine {
     @Override
     public void onExit(ExitListener listener) {
         server.onExit(listener);
+    }
+
+    @Override
+    public ServerPreparer preparer() {
+        return server.preparer();
     }
 
     @Override

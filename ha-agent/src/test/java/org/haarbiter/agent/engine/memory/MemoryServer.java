@@ -21,6 +21,7 @@ public final class MemoryServer {
     private final List<Transaction> history = new ArrayList<>();
     private final List<ExitListener> exitListeners = new ArrayList<>();
     private MysqlGtidSet executed = (MysqlGtidSet) PositionKind.MYSQL_GTID.parse("");
+    private final MemoryPreparer preparer = new MemoryPreparer(this);
     private long lastSequence;
     private int startCount = 1;
     private ServerState state = ServerState.RUNNING;
@@ -93,6 +94,19 @@ public final class MemoryServer {
         } finally {
             fleet.lock.unlock();
         }
+    }
+
+    /** Starts replication, or enables writes if there is no source, as on a server that no agent manages. */
+    public void serve() {
+        locked(() -> {
+            receiving = source != null;
+            writable = source == null;
+        });
+    }
+
+    /** The server's settings. */
+    public MemoryPreparer preparer() {
+        return preparer;
     }
 
     /** Kills the server process. */
@@ -216,7 +230,7 @@ public final class MemoryServer {
         executed = executed.union((MysqlGtidSet) PositionKind.MYSQL_GTID.parse(transaction.gtid()));
     }
 
-    private void locked(Runnable change) {
+    void locked(Runnable change) {
         fleet.lock.lock();
         try {
             change.run();

@@ -57,10 +57,12 @@ public final class CommandTable {
                     .checking(command -> CommandArguments.policyModes(command.policy())),
             onSnapshot(AdminCommand.RegisterGroup.class, CommandValidator::register)
                     .checking(CommandArguments::checkRegistration),
+            onSnapshot(AdminCommand.Adopt.class, TransitionCommands::adopt),
+            onSnapshot(AdminCommand.Release.class, TransitionCommands::release),
             onSnapshot(AdminCommand.DeleteGroup.class, CommandValidator::delete),
             onSnapshot(AdminCommand.ReserveGroup.class, MoveCommands::reserve)
                     .checking(CommandArguments::checkReservation),
-            onGroup(AdminCommand.ReleaseGroup.class, MoveCommands::release)
+            onGroup(AdminCommand.HandOverGroup.class, MoveCommands::handOver)
                     .checking(command -> CommandArguments.checkName("to", command.to())),
             onSnapshot(AdminCommand.TakeOverGroup.class, MoveCommands::takeOver),
             onGroup(AdminCommand.SetTrafficClass.class, DnsCommands::setTrafficClass)

@@ -13,6 +13,7 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.rules.TransitionRules;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsNameConflicts;
 import org.haarbiter.master.core.state.DrillPolicy;
@@ -39,9 +40,13 @@ public final class CommandValidator {
         }
         boolean allowsUnknownGroup = command instanceof AdminCommand.RegisterGroup
                 || command instanceof AdminCommand.ReserveGroup
-                || (command instanceof AdminCommand.DeleteGroup && state.isOwnedElsewhere(group));
+                || (command instanceof AdminCommand.DeleteGroup && (state.isOwnedElsewhere(group) || state.releasedGroup(group) != null));
         if (!group.isEmpty() && !groups.contains(group) && !allowsUnknownGroup) {
             return CommandOutcome.rejected("no group '" + group + "' (known: " + String.join(", ", groups) + ")");
+        }
+        if (TransitionRules.isDetaching(state, group) && !(command instanceof AdminCommand.Release || command instanceof AdminCommand.DeleteGroup)) {
+            return CommandOutcome.rejected("group '" + group + "' is being released, and its primary may be writable without a lease"
+                    + " (hactl release " + group + " completes that)");
         }
         String conflict = null;
         if (command instanceof AdminCommand.TrafficClassScoped scoped) {
@@ -236,6 +241,11 @@ public final class CommandValidator {
                             new MemberEntries.GroupDeleted(
                                     name, group.epoch(), command.actor(), command.reason(), snapshot.timestampMillis()),
                             "group '" + name + "' is deleted; its DNS records will be removed");
+        }
+        if (snapshot.state().releasedGroup(name) != null) {
+            return CommandOutcome.accepted(
+                    new MemberEntries.GroupDeleted(name, 0, command.actor(), command.reason(), snapshot.timestampMillis()),
+                    "the DNS records of the released group '" + name + "' will be removed");
         }
         if (!snapshot.ownerCluster().isEmpty()) {
             return MoveCommands.delete(snapshot, command);

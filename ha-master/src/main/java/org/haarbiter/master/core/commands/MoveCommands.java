@@ -34,7 +34,7 @@ final class MoveCommands {
                 "remains managed by cluster " + command.from() + " until it is taken over");
     }
 
-    static CommandOutcome release(GroupSnapshot snapshot, Group group, AdminCommand.ReleaseGroup command) {
+    static CommandOutcome handOver(GroupSnapshot snapshot, Group group, AdminCommand.HandOverGroup command) {
         if (!(group.phase() instanceof Phase.Steady)) {
             return SwitchoverInitiator.rejectInProgress(group);
         }
@@ -52,6 +52,9 @@ final class MoveCommands {
 
     /** Describes an operator override that the other arbiter cluster would not inherit; null if there is none. */
     private static @Nullable String activeOverride(GroupSnapshot snapshot, Group.Maintenance maintenance) {
+        if (snapshot.state().runningTransition(snapshot.name()) != null) {
+            return "an adoption or release in progress";
+        }
         if (snapshot.pause() != null) {
             return "a pause";
         }

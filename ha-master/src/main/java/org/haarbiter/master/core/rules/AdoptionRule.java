@@ -8,7 +8,9 @@ import java.util.TreeSet;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.EpochReports;
@@ -37,10 +39,23 @@ import org.jspecify.annotations.Nullable;
 /** The rule that adopts groups. */
 public final class AdoptionRule {
 
+    private static final List<ProblemCode> FIXED_BY_ADOPTION = List.of(
+            ProblemCode.BINLOG_DISABLED,
+            ProblemCode.BINLOG_FORMAT_NOT_ROW,
+            ProblemCode.GTID_DISABLED,
+            ProblemCode.SEMI_SYNC_PLUGIN_MISSING,
+            ProblemCode.STARTS_WRITABLE,
+            ProblemCode.UNSAFE_SERVER_SETTING,
+            ProblemCode.REDIS_SENTINEL_ATTACHED,
+            ProblemCode.REDIS_REPLICATION_AUTH);
+
     /** {@link Rule#ADOPT}. */
     static Verdict check(GroupSnapshot snapshot) {
         if (snapshot.group() != null) {
             return new Skip("the group is adopted");
+        }
+        if (snapshot.state().runningTransition(snapshot.name()) != null && !TransitionRules.wasAdoptedSince(snapshot)) {
+            return TransitionRules.check(snapshot);
         }
         if (isObserved(snapshot)) {
             return ObservationRule.check(snapshot);
@@ -51,13 +66,19 @@ public final class AdoptionRule {
 
     /** True if the group is not adopted, and the masters do not try to adopt it. */
     public static boolean isObserved(GroupSnapshot snapshot) {
-        return snapshot.group() == null
-                && snapshot.ownerCluster().isEmpty()
+        if (snapshot.group() != null || snapshot.state().runningTransition(snapshot.name()) != null) {
+            return false;
+        }
+        if (TransitionRules.isReleased(snapshot)) {
+            return true;
+        }
+        return snapshot.ownerCluster().isEmpty()
                 && (snapshot.timeouts().policies().adoption() == AdoptionMode.MANUAL || isPaused(snapshot))
                 && !isAlreadyManaged(snapshot);
     }
 
-    private static boolean isPaused(GroupSnapshot snapshot) {
+    /** True if the fleet, or the site of a member of a group that is not adopted, is paused. */
+    public static boolean isPaused(GroupSnapshot snapshot) {
         return snapshot.state().fleetPause() != null
                 || snapshot.reports().values().stream()
                         .map(member -> snapshot.state().sites().get(member.report().site()))
@@ -68,7 +89,7 @@ public final class AdoptionRule {
      * True if the agents enforce roles already, so that the primary needs leases: the masters have lost their log, or the group has moved
      * here. A writable server whose agent has never had a role is not taken over because of another agent's leftover state.
      */
-    private static boolean isAlreadyManaged(GroupSnapshot snapshot) {
+    static boolean isAlreadyManaged(GroupSnapshot snapshot) {
         boolean managed = false;
         for (ReceivedReport member : snapshot.reports().values()) {
             MemberReport report = member.report();
@@ -111,6 +132,36 @@ public final class AdoptionRule {
 
     /** The verdict on an unadopted group, ignoring ownership by another arbiter cluster. */
     public static Verdict checkUnowned(GroupSnapshot snapshot) {
+        return checkTopology(snapshot, null, false);
+    }
+
+    /**
+     * The verdict on a group whose adoption an operator has requested.
+     *
+     * @param unprepared true if the servers' pending changes have not been applied yet
+     */
+    public static Verdict checkRequested(GroupSnapshot snapshot, String actor, boolean unprepared) {
+        return checkTopology(snapshot, actor, unprepared);
+    }
+
+    /** True if the member is at the top of its group's replication topology. */
+    static boolean isRoot(MemberReport report) {
+        return report.positionKind().streamed() ? report.writable() : report.source() == null;
+    }
+
+    /** The member's promotion blockers, without those about settings if changes of its settings are pending. */
+    public static List<Problem> lastingBlockers(MemberReport report) {
+        return report.eligibility().blockers().stream()
+                .filter(blocker -> !hasPendingChanges(report) || !FIXED_BY_ADOPTION.contains(blocker.code()))
+                .toList();
+    }
+
+    private static boolean hasPendingChanges(MemberReport report) {
+        PreparationStatus status = report.preparation();
+        return status != null && !status.changes().isEmpty();
+    }
+
+    private static Verdict checkTopology(GroupSnapshot snapshot, @Nullable String requester, boolean unprepared) {
         if (snapshot.nameConflict() != null) {
             return new Block(snapshot.nameConflict());
         }
@@ -164,7 +215,7 @@ public final class AdoptionRule {
             if (report.rebuilding()) {
                 return new Block("not adopted: the data of " + report.member() + " is incomplete");
             }
-            if (report.positionKind().streamed() ? report.writable() : report.source() == null) {
+            if (isRoot(report)) {
                 roots.add(lastReport);
             }
         }
@@ -184,7 +235,7 @@ public final class AdoptionRule {
         if (staleReason != null) {
             return new Block("not adopted: " + staleReason, namePrimaryRemedy(snapshot));
         }
-        List<Problem> blockers = root.report().eligibility().blockers();
+        List<Problem> blockers = requester == null ? root.report().eligibility().blockers() : lastingBlockers(root.report());
         if (!blockers.isEmpty()) {
             // After adoption its agent would have to fence it and enable writes, and it can do neither.
             return new Block(
@@ -202,12 +253,12 @@ public final class AdoptionRule {
             if (report.member().equals(root.report().member())) {
                 continue;
             }
-            if (!report.positionKind().streamed() && !root.report().address().equals(report.source())) {
+            if (!report.positionKind().streamed() && !report.hasSource(root.report().address())) {
                 return new Block("not adopted: " + report.member() + " replicates from " + report.source()
                         + ", which is not the address of " + root.report().member() + " ("
                         + root.report().address() + ")");
             }
-            if (report.writable()) {
+            if (report.writable() && !(unprepared && hasPendingChanges(report))) {
                 return new Block(
                         "not adopted: " + report.member() + " is a replica but is writable (set it read-only)");
             }
@@ -222,7 +273,7 @@ public final class AdoptionRule {
                                 snapshot, " --accept-data-loss", "To adopt the group without those writes"));
             }
         }
-        if (snapshot.nowNanos() - settledSince
+        if (requester == null && snapshot.nowNanos() - settledSince
                 < Timeouts.nanos(snapshot.timeouts().waits().adoptionDelayMillis())) {
             return new Block("not adopted yet: waiting for the topology to be stable");
         }
@@ -230,7 +281,7 @@ public final class AdoptionRule {
                 snapshot,
                 root,
                 false,
-                "rule ADOPT",
+                requester == null ? Rule.ADOPT.actor() : requester,
                 "the other members replicate from " + root.report().address());
     }
 
@@ -342,7 +393,7 @@ public final class AdoptionRule {
             // that appear in no position until its server restarts.
             boolean replicates = (primary.positionKind().streamed()
                             ? !report.writable()
-                            : primary.address().equals(report.source()))
+                            : report.hasSource(primary.address()))
                     && (primaryReport.received().covers(lastReport.received())
                             || (primary.writable() && !acceptDataLoss));
             boolean inSync = report.member().equals(primary.member()) || replicates;

@@ -20,7 +20,7 @@ import org.haarbiter.master.core.state.Trigger;
 /** The preparation phase of a switchover, in which the primary is still writable. */
 final class CatchUpRules {
     /** A switchover candidate with at most this lag, in ms, catches up within the drain timeout. */
-    private static final long MAX_LAG_MILLIS = 1_000;
+    static final long MAX_LAG_MILLIS = 1_000;
 
     /** {@link Rule#PREPARE}. */
     static Verdict check(GroupSnapshot snapshot) {

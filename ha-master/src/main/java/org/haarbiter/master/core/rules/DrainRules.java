@@ -58,6 +58,15 @@ final class DrainRules {
         if (ready.isEmpty()) {
             return new Skip(draining.candidate() + " has not received all transactions of " + group.primary() + " yet");
         }
+        if (TransitionRules.drainsToAllReplicas(snapshot, draining.candidate())) {
+            for (Member replica : group.replicas()) {
+                ReceivedReport other = snapshot.reportOf(replica.name());
+                // Repointing a replica may discard what it has only received.
+                if (!replica.name().equals(draining.candidate()) && (other == null || !other.applied().covers(primary.received()))) {
+                    return new Skip(replica.name() + " has not applied all transactions of " + group.primary() + " yet");
+                }
+            }
+        }
         ReceivedReport best = CandidateRanking.best(snapshot, ready);
         if (group.durability() == Durability.LOSSLESS && group.positionKind().streamed()) {
             // The last acknowledged writes may exist only in the stream.

@@ -226,6 +226,10 @@ final class MembershipRules {
                         + report.member() + " --reason ... ends it)";
                 continue;
             }
+            if (TransitionRules.mustRestartFirst(snapshot, report)) {
+                waitReason = report.member() + " must be restarted with its new settings first";
+                continue;
+            }
             Problem unsupported = report.eligibility().unsupportedMode();
             if (unsupported != null) {
                 waitReason = report.member() + " cannot be managed: " + unsupported.text();

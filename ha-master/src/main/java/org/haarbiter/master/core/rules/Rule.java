@@ -13,6 +13,9 @@ public enum Rule {
     LOG_OUTDATED(
             "No decisions are made while an agent reports a decision that is missing from the log, or too few agents have reported to rule that out; the group is adopted again once its members prove which is the primary.",
             LogRecovery::check),
+    RELEASE(
+            "At the end of a release, the primary's agent stops enforcing its lease; from then on no member is promoted, unless the primary's process exits first.",
+            TransitionRules::checkDetaching),
     UNMANAGED_ACKS(
             "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
             UnmanagedAcksRule::check),
@@ -100,7 +103,10 @@ public enum Rule {
             EvacuationRules::checkEvacuate),
     FAILBACK(
             "A group that left an evacuated site is switched back once an operator requests failback.",
-            EvacuationRules::checkFailback);
+            EvacuationRules::checkFailback),
+    CHANGE_SERVERS(
+            "An adoption or a release changes settings, restarts replicas and switches over, one step at a time, while all members are healthy.",
+            TransitionRules::check);
 
     private final String description;
 

@@ -122,7 +122,7 @@ public final class SwitchoverInitiator {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
         boolean hasSpareReplica = primary != null && primary.report().syncReplicas() > group.requiredAcks();
-        String repointedReplica = !hasSpareReplica
+        String repointedReplica = !hasSpareReplica || TransitionRules.drainsToAllReplicas(snapshot, candidate)
                 ? null
                 : snapshot.reachableReplicas().stream()
                         .map(Member::name)

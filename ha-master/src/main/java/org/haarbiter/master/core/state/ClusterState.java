@@ -28,6 +28,7 @@ import org.pcollections.TreePMap;
  *     ahead of the log once an operator has {@linkplain DnsEntries.SerialRaised raised} it
  * @param recentEvents the latest audit events, oldest first, at most {@link #MAX_RECENT_EVENTS}
  * @param enrollments the join tokens, the issued certificates and the roster
+ * @param transitions the latest adoption or release of each group, by name
  */
 public record ClusterState(
         SortedMap<String, Group> groups,
@@ -40,7 +41,7 @@ public record ClusterState(
         SortedMap<String, GroupTombstone> tombstones,
         long dnsIndex,
         List<AuditEvent> recentEvents,
-        Enrollments enrollments) {
+        Enrollments enrollments, SortedMap<String, Transition> transitions) {
 
     /** The number of audit events kept in the state, so that a master restored from a snapshot has them. */
     public static final int MAX_RECENT_EVENTS = 2_000;
@@ -50,6 +51,7 @@ public record ClusterState(
         groups = persistent(groups);
         registered = persistent(registered);
         sites = persistent(sites);
+        transitions = persistent(transitions);
         records = persistent(records);
         endpoints = persistent(endpoints);
         removedEndpoints = persistent(removedEndpoints);
@@ -70,7 +72,7 @@ public record ClusterState(
                 new TreeMap<>(),
                 0,
                 List.of(),
-                Enrollments.NONE);
+                Enrollments.NONE, new TreeMap<>());
     }
 
     /** The group, or null. */
@@ -145,7 +147,7 @@ public record ClusterState(
                 tombstones,
                 sameDns ? dnsIndex : nextDnsIndex(event),
                 eventsWith(event),
-                enrollments);
+                enrollments, trackSwitchover(before, group, event));
     }
 
     private long nextDnsIndex(AuditEvent event) {
@@ -175,7 +177,7 @@ public record ClusterState(
                 tombstones,
                 nextDnsIndex(event),
                 eventsWith(event),
-                enrollments);
+                enrollments, transitions);
     }
 
     ClusterState withRecords(StaticRecords newRecords, AuditEvent event) {
@@ -196,7 +198,7 @@ public record ClusterState(
                 tombstones,
                 nextDnsIndex(event),
                 eventsWith(event),
-                enrollments);
+                enrollments, transitions);
     }
 
     /** The state with these endpoint groups replacing those of the same names. */
@@ -242,13 +244,14 @@ public record ClusterState(
             SortedMap<String, EndpointGroup> changed, SortedMap<String, Long> removed, long index, AuditEvent event) {
         return new ClusterState(
                 groups, registered, fleetPause, sites, records, changed, removed, tombstones, index, eventsWith(event),
-                enrollments);
+                enrollments, transitions);
     }
 
     /** The state with this group adopted, and any registration or tombstone of its name removed. */
     ClusterState withAdopted(Group group, AuditEvent event) {
         SortedMap<String, GroupTombstone> newTombstones = persistent(tombstones).minus(group.name());
         return dropRegistration(group.name())
+                .withTransition(group.name(), Transition.afterAdoption(transitions.get(group.name()), group, groups.containsKey(group.name()), event))
                 .withTombstones(groups, newTombstones, sites, dnsIndex, recentEvents)
                 .with(group, event);
     }
@@ -260,10 +263,10 @@ public record ClusterState(
         newTombstones.put(
                 group.name(),
                 new GroupTombstone(
-                        group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), false, ""));
-        return withTombstones(
-                remaining,
-                newTombstones,
+                        group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), false, "", null));
+        // A released group keeps its transition, which prevents an automatic adoption.
+        ClusterState base = groups.containsKey(group.name()) ? withTransition(group.name(), null) : this;
+        return base.withTombstones(remaining, newTombstones,
                 Evacuation.withoutGroup(sites, group.name()),
                 nextDnsIndex(event),
                 eventsWith(event));
@@ -276,13 +279,43 @@ public record ClusterState(
     ClusterState withOwner(String name, String cluster, long epoch, AuditEvent event) {
         GroupTombstone before = tombstones.get(name);
         GroupTombstone tombstone = new GroupTombstone(
-                Math.max(epoch + 1, before == null ? 0 : before.epoch()), new TreeSet<>(), true, cluster);
-        return withTombstones(
-                persistent(groups).minus(name),
+                Math.max(epoch + 1, before == null ? 0 : before.epoch()), new TreeSet<>(), true, cluster, null);
+        return withTransition(name, null).withTombstones(persistent(groups).minus(name),
                 persistent(tombstones).plus(name, tombstone),
                 Evacuation.withoutGroup(sites, name),
                 nextDnsIndex(event),
                 eventsWith(event));
+    }
+
+    /** The state in which the group is no longer managed. Its DNS records are left unchanged. */
+    ClusterState withReleased(Group group, AuditEvent event) {
+        GroupTombstone tombstone = new GroupTombstone(group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), true, "", group);
+        return withTombstones(persistent(groups).minus(group.name()), persistent(tombstones).plus(group.name(), tombstone),
+                Evacuation.withoutGroup(sites, group.name()), nextDnsIndex(event), eventsWith(event));
+    }
+
+    /** The last state of a released group whose names are still served; null if there is none. */
+    public @Nullable Group releasedGroup(String name) {
+        GroupTombstone tombstone = tombstones.get(name);
+        return tombstone == null ? null : tombstone.released();
+    }
+
+    /** The group's adoption or release if it is in progress; otherwise null. */
+    public @Nullable Transition runningTransition(String name) {
+        Transition transition = transitions.get(name);
+        return transition != null && transition.isRunning() ? transition : null;
+    }
+
+    ClusterState withTransition(String name, @Nullable Transition transition) {
+        return new ClusterState(groups, registered, fleetPause, sites, records, endpoints, removedEndpoints, tombstones, dnsIndex, recentEvents, enrollments,
+                transition == null ? persistent(transitions).minus(name) : persistent(transitions).plus(name, transition));
+    }
+
+    private SortedMap<String, Transition> trackSwitchover(@Nullable Group before, Group group, AuditEvent event) {
+        Transition transition = runningTransition(group.name());
+        return transition != null && before != null && before.phase() instanceof Phase.Steady && group.phase() instanceof Phase.Preparing preparing
+                ? persistent(transitions).plus(group.name(), transition.afterSwitchoverStarted(preparing.candidate(), event.index()))
+                : transitions;
     }
 
     /** True if another arbiter cluster owns the group. */
@@ -296,7 +329,7 @@ public record ClusterState(
         TreeMap<String, GroupTombstone> newTombstones = new TreeMap<>(tombstones);
         names.forEach(name -> newTombstones.computeIfPresent(
                 name,
-                (n, previous) -> new GroupTombstone(previous.epoch(), new TreeSet<>(), true, previous.ownerCluster())));
+                (n, previous) -> new GroupTombstone(previous.epoch(), new TreeSet<>(), true, previous.ownerCluster(), null)));
         return withTombstones(groups, newTombstones, sites, nextDnsIndex(event), eventsWith(event));
     }
 
@@ -317,7 +350,7 @@ public record ClusterState(
                 newTombstones,
                 index,
                 newEvents,
-                enrollments);
+                enrollments, transitions);
     }
 
     /** The deleted group whose traffic class of this name may still have DNS records; null if there is none. */
@@ -342,7 +375,7 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments);
+                enrollments, transitions);
     }
 
     ClusterState withoutRegistered(String group, AuditEvent event) {
@@ -362,7 +395,7 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 recentEvents,
-                enrollments);
+                enrollments, transitions);
     }
 
     ClusterState withFleetPause(@Nullable Pause pause, AuditEvent event) {
@@ -377,7 +410,7 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments);
+                enrollments, transitions);
     }
 
     /** A site's pause and evacuation state; {@link SiteState#DEFAULT} if it has neither. */
@@ -403,7 +436,7 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments);
+                enrollments, transitions);
     }
 
     ClusterState withEvent(AuditEvent event) {
@@ -418,7 +451,7 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments);
+                enrollments, transitions);
     }
 
     /** The roster is part of the embedded DNS server's zone, which lists the masters as name servers. */
@@ -434,7 +467,7 @@ public record ClusterState(
                 tombstones,
                 changed.roster().equals(enrollments.roster()) ? dnsIndex : nextDnsIndex(event),
                 eventsWith(event),
-                changed);
+                changed, transitions);
     }
 
     private List<AuditEvent> eventsWith(AuditEvent event) {

@@ -278,6 +278,9 @@ public record Group(
      * durability, an engine that cannot wait rejects writes while no replica is attached.
      */
     public int desiredAcks() {
+        if (maintenance.overrides().acksSuspended()) {
+            return 0;
+        }
         if (positionKind.maxRequiredAcks() == 0) {
             return positionKind.supportsMinReplicas() && durability() == Durability.BOUNDED ? 1 : 0;
         }

@@ -3,9 +3,10 @@ package org.haarbiter.master.core.state;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A group that an operator has deleted, or that another arbiter cluster owns. Agents and DNS servers may still know its
+ * A group that an operator has deleted or released, or that another arbiter cluster owns. Agents and DNS servers may still know its
  * epochs, so a later group of the same name continues from there. Immutable.
  *
  * @param epoch the epoch of the deletion; higher than any that the group had
@@ -13,8 +14,10 @@ import java.util.TreeSet;
  * @param dnsRemoved whether all its records are gone from every DNS server
  * @param ownerCluster the other arbiter cluster that owns the group; empty if there is none. These masters then do not
  *     adopt it, respond to its agents, or manage its DNS records
+ * @param released the last state of a group that an operator has released; otherwise null. Its DNS records and Sentinel
+ *     responses stay as they were, and are neither updated nor removed
  */
-public record GroupTombstone(long epoch, SortedSet<String> classes, boolean dnsRemoved, String ownerCluster) {
+public record GroupTombstone(long epoch, SortedSet<String> classes, boolean dnsRemoved, String ownerCluster, @Nullable Group released) {
     /** Copies the names. */
     public GroupTombstone {
         classes = Collections.unmodifiableSortedSet(new TreeSet<>(classes));
@@ -22,6 +25,6 @@ public record GroupTombstone(long epoch, SortedSet<String> classes, boolean dnsR
 
     /** True if the group's DNS records are still to be removed, and include this class name. */
     boolean reservesClassName(String className) {
-        return !dnsRemoved && classes.contains(className);
+        return (!dnsRemoved || released != null) && classes.contains(className);
     }
 }

@@ -74,7 +74,7 @@ public final class MemberEntries {
             return new Group.Maintenance(
                     before.pause(),
                     downtimes,
-                    before.overrides().withFenced(initial.primary(), null).withSwitchover(null));
+                    before.overrides().withFenced(initial.primary(), null).withSwitchover(null).withAcksSuspended(false));
         }
 
         @Override
@@ -211,6 +211,10 @@ public final class MemberEntries {
                                                 + String.join(
                                                         ", ", current.members().keySet()) + ": " + reason,
                                         details("primary", current.primary())));
+            }
+            Group released = state.releasedGroup(group);
+            if (released != null) {
+                return state.withoutGroup(released, event(index, this, 0, "group-deleted", actor, reason, new TreeMap<>()));
             }
             return state.registeredGroup(group) == null
                     ? state

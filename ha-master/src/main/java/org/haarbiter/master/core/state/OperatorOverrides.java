@@ -11,11 +11,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param fenced the members that are out of service, each with the details of the command
  * @param switchover the scheduled switchover; null for none
+ * @param acksSuspended true while commits wait for no replica, because an adoption or a release restarts the only sync
+ *     replica or is about to stop managing the group
  */
 public record OperatorOverrides(
-        SortedMap<String, Fenced> fenced, @Nullable Scheduled switchover) {
+        SortedMap<String, Fenced> fenced, @Nullable Scheduled switchover, boolean acksSuspended) {
     /** No overrides. */
-    public static final OperatorOverrides NONE = new OperatorOverrides(new TreeMap<>(), null);
+    public static final OperatorOverrides NONE = new OperatorOverrides(new TreeMap<>(), null, false);
 
     /** Copies the members. */
     public OperatorOverrides {
@@ -56,10 +58,14 @@ public record OperatorOverrides(
         if (fence != null) {
             changed.put(member, fence);
         }
-        return new OperatorOverrides(changed, switchover);
+        return new OperatorOverrides(changed, switchover, acksSuspended);
     }
 
     OperatorOverrides withSwitchover(@Nullable Scheduled scheduled) {
-        return new OperatorOverrides(fenced, scheduled);
+        return new OperatorOverrides(fenced, scheduled, acksSuspended);
+    }
+
+    OperatorOverrides withAcksSuspended(boolean suspended) {
+        return new OperatorOverrides(fenced, switchover, suspended);
     }
 }

@@ -186,7 +186,7 @@ class MultiClusterIT {
                                 "ann",
                                 "back")),
                         east.command(
-                                new AdminCommand.ReleaseGroup(TestCluster.GROUP, "west", view.epoch(), "ann", "back"))))
+                                new AdminCommand.HandOverGroup(TestCluster.GROUP, "west", view.epoch(), "ann", "back"))))
                 .allMatch(CommandResult::accepted);
         load.awaitAcknowledged(load.history().ids().size() + (LEASE_SECONDS + 2) * WRITES, TIMEOUT);
         assertThat(hactl(0, moveBack).out()).contains("Cluster west manages group members");

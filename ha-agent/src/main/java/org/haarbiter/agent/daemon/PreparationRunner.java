@@ -1,0 +1,245 @@
+package org.haarbiter.agent.daemon;
+
+import io.netty.util.NetUtil;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.ServerPreparer;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.ClusterNode;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.PreparationTask.Action;
+import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.time.Ticker;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the goal's {@link PreparationTask} on a thread of its own, and keeps its result fresh. Without a task it does nothing, and
+ * starts no thread. The methods do not block, and are confined to the loop thread.
+ */
+final class PreparationRunner implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(PreparationRunner.class);
+    private static final long REFRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(3);
+    private static final Duration PLAN_TIMEOUT = Duration.ofSeconds(20);
+    private static final Duration CHANGE_TIMEOUT = Duration.ofMinutes(1);
+    /** A server with a large buffer pool takes minutes to stop. */
+    private static final Duration RESTART_TIMEOUT = Duration.ofMinutes(30);
+
+    /** The status of a task, and the server process that was running before it was read. */
+    private record Result(PreparationTask task, String instance, PreparationStatus status) {}
+
+    private final Supplier<@Nullable ServerPreparer> preparers;
+    /** Exists during a restart. An agent that finds its server stopped gets no goal, so it must know that it has to start it. */
+    private final Path restartFile;
+
+    private final Ticker ticker;
+    private final ExecutorService executor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-preparation"));
+
+    private volatile boolean busy;
+    private volatile long dueNanos;
+    private volatile @Nullable Result result;
+    private volatile String instance = "";
+
+    // Confined to the loop thread.
+    private @Nullable PreparationTask current;
+    private @Nullable PreparationTask submitted;
+    private boolean restartInterrupted;
+
+    // Confined to the executor's thread.
+    private @Nullable PreparationTask completed;
+    private @Nullable PreparationTask failedRestart;
+    private String lastError = "";
+
+    PreparationRunner(Supplier<@Nullable ServerPreparer> preparers, Path stateDirectory, Ticker ticker) {
+        this.preparers = preparers;
+        this.restartFile = stateDirectory.resolve("restart-in-progress");
+        this.ticker = ticker;
+        this.restartInterrupted = Files.exists(restartFile);
+    }
+
+    /** Starts the work that is due. Called with each heartbeat. */
+    void update(@Nullable Goal goal, MemberReport report) {
+        instance = report.instance();
+        ClusterNode node = report.node();
+        PreparationTask task = goal == null || (node != null && !node.elected()) ? null : goal.task();
+        current = task;
+        if (restartInterrupted) {
+            restartInterrupted = false;
+            submit(() -> resumeRestart(report));
+        } else if (goal == null || task == null) {
+            submitted = null;
+            result = null;
+        } else if (!busy && (!task.equals(submitted) || ticker.nanos() - dueNanos >= 0)) {
+            submitted = task;
+            submit(() -> run(task, goal.role(), report));
+        }
+    }
+
+    /** The result of the current task for this server process; null if there is none yet. */
+    @Nullable PreparationStatus status(String serverInstance) {
+        Result last = result;
+        return last != null && last.task().equals(current) && last.instance().equals(serverInstance) ? last.status() : null;
+    }
+
+    private void submit(Runnable work) {
+        busy = true;
+        executor.execute(() -> {
+            try {
+                work.run();
+            } finally {
+                busy = false;
+            }
+        });
+    }
+
+    private void run(PreparationTask task, TargetRole role, MemberReport report) {
+        ServerPreparer preparer = preparers.get();
+        List<ServerChange> changes = List.of();
+        List<String> replicas = List.of();
+        String planned = instance;
+        String error = "";
+        try {
+            if (preparer != null) {
+                if (!task.equals(completed)) {
+                    execute(preparer, task, role, report);
+                    completed = task;
+                }
+                planned = instance;
+                changes = preparer.plan(task.purpose(), PLAN_TIMEOUT);
+                replicas = task.id() == 0 && task.purpose() == Purpose.ADOPTION ? preparer.connectedReplicas(PLAN_TIMEOUT) : List.of();
+                if (task.action() == Action.APPLY_ONLINE
+                        && changes.stream().anyMatch(change -> change.method() == Method.ONLINE && change.stage() <= task.stage())) {
+                    completed = null;
+                }
+            }
+        } catch (EngineException e) {
+            error = String.valueOf(e.getMessage());
+        } catch (IOException e) {
+            error = "cannot update " + restartFile + ": " + e;
+        } catch (RuntimeException e) {
+            error = "internal error in the agent: " + e;
+            LOG.error("{} failed", describe(task), e);
+        }
+        if (!error.isEmpty() && !error.equals(lastError)) {
+            LOG.warn("{} failed: {}", describe(task), error);
+        }
+        lastError = error;
+        result = new Result(task, planned,
+                new PreparationStatus(task.id(), task.purpose(), changes, error, resolve(report.source()), replicas));
+        dueNanos = ticker.nanos() + (error.isEmpty() ? REFRESH_NANOS : RETRY_NANOS);
+    }
+
+    private void execute(ServerPreparer preparer, PreparationTask task, TargetRole role, MemberReport report)
+            throws EngineException, IOException {
+        if (task.action() != Action.PLAN && lastError.isEmpty()) {
+            LOG.info("starting {}", describe(task));
+        }
+        switch (task.action()) {
+            case PLAN -> {}
+            case APPLY_ONLINE -> preparer.applyOnline(task.purpose(), task.stage(), CHANGE_TIMEOUT);
+            case CONFIGURE -> preparer.configure(task.purpose(), CHANGE_TIMEOUT);
+            case RESTART -> restart(preparer, task, role, report);
+            case FINISH -> preparer.finishRelease();
+        }
+    }
+
+    private void restart(ServerPreparer preparer, PreparationTask task, TargetRole role, MemberReport report)
+            throws EngineException, IOException {
+        if (task.equals(failedRestart)) {
+            // Each attempt disconnects the server's clients, so only an operator starts another.
+            throw new EngineException(lastError);
+        }
+        if (!task.instance().equals(report.instance())) {
+            return;
+        }
+        if (isPrimary(report) || (role != TargetRole.OBSERVE && role != TargetRole.REPLICA && role != TargetRole.FENCED)) {
+            throw new EngineException("the server is not restarted, because it is or may become the primary");
+        }
+        if (task.purpose() == Purpose.ADOPTION) {
+            preparer.configure(Purpose.ADOPTION, CHANGE_TIMEOUT);
+        }
+        boolean resumeReplication = role == TargetRole.OBSERVE;
+        DurableFiles.replace(restartFile, task.purpose() + " " + resumeReplication + "\n");
+        failedRestart = task;
+        restartAndForget(preparer, task.purpose(), resumeReplication);
+        failedRestart = null;
+    }
+
+    private void restartAndForget(ServerPreparer preparer, Purpose purpose, boolean resumeReplication) throws EngineException, IOException {
+        try {
+            preparer.restart(purpose, resumeReplication, RESTART_TIMEOUT);
+        } finally {
+            if (!executor.isShutdown()) {
+                DurableFiles.delete(restartFile);
+            }
+        }
+    }
+
+    /** Repeats the restart that the previous agent began, unless the server is back in service. */
+    private void resumeRestart(MemberReport report) {
+        ServerPreparer preparer = preparers.get();
+        try {
+            if (preparer == null || isPrimary(report) || report.receiving()) {
+                DurableFiles.delete(restartFile);
+                return;
+            }
+            String[] fields = Files.readString(restartFile).strip().split(" ", 2);
+            LOG.info("completing the restart that the previous agent began");
+            restartAndForget(preparer, Purpose.valueOf(fields[0]), Boolean.parseBoolean(fields[1]));
+        } catch (EngineException | IOException | RuntimeException e) {
+            LOG.error("cannot complete the restart recorded in {}; start the server and its replication manually", restartFile, e);
+        }
+    }
+
+    private static boolean isPrimary(MemberReport report) {
+        return report.writable() && report.source() == null;
+    }
+
+    private static List<HostPort> resolve(@Nullable HostPort source) {
+        if (source == null) {
+            return List.of();
+        }
+        try {
+            return Arrays.stream(InetAddress.getAllByName(source.host()))
+                    .map(address -> new HostPort(NetUtil.toAddressString(address), source.port()))
+                    .toList();
+        } catch (UnknownHostException e) {
+            // The masters then report that the source is not the primary's address.
+            LOG.debug("cannot resolve the replication source {}", source, e);
+            return List.of();
+        }
+    }
+
+    private static String describe(PreparationTask task) {
+        return (task.purpose() + " task " + task.action()).toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    /** Interrupts the running task. Thread-safe. */
+    @Override
+    public void close() {
+        executor.shutdownNow();
+    }
+}

@@ -1,0 +1,33 @@
+package org.haarbiter.common.model;
+
+import org.haarbiter.common.model.ServerChange.Purpose;
+
+/**
+ * What an agent does to its server's settings during {@code hactl adopt} or {@code hactl release}. Part of a {@link Goal}, and
+ * answered by a {@link PreparationStatus}. Immutable.
+ *
+ * @param id the index of the log entry that assigned the task; 0 for a plan that an operator only wants to see
+ * @param stage the last stage that {@link Action#APPLY_ONLINE} applies; otherwise 0
+ * @param instance the server process that {@link Action#RESTART} ends, so that a repeated goal causes no second restart; otherwise empty
+ */
+public record PreparationTask(long id, Purpose purpose, Action action, int stage, String instance) {
+
+    /** The kinds of task. After each, the agent reports the changes that are still pending. */
+    public enum Action {
+        /** Changes nothing. */
+        PLAN,
+        /** Applies online changes. */
+        APPLY_ONLINE,
+        /** Installs or removes the arbiter's configuration file. */
+        CONFIGURE,
+        /** Restarts a server that is not the primary. */
+        RESTART,
+        /** Deletes the stored original values, at the end of a release. */
+        FINISH
+    }
+
+    /** A task that only asks for the pending changes. */
+    public static PreparationTask plan(long id, Purpose purpose) {
+        return new PreparationTask(id, purpose, Action.PLAN, 0, "");
+    }
+}

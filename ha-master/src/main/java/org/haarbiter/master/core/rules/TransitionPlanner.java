@@ -1,0 +1,343 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PreparationTask.Action;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerChange;
+import org.haarbiter.common.model.ServerChange.Method;
+import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Transition;
+import org.haarbiter.master.core.state.Transition.Assignment;
+import org.haarbiter.master.core.state.Transition.Stage;
+import org.haarbiter.master.core.state.TransitionEntries;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the next step of an adoption or a release, as a pure function of a snapshot. A step begins only when every member has
+ * reported what it still needs after the previous one.
+ */
+public final class TransitionPlanner {
+
+    /** Each attempt pauses writes, so a switchover that keeps being aborted is not repeated indefinitely. */
+    private static final int MAX_SWITCHOVERS = 4;
+
+    private static final long SWITCHOVER_RETRY_NANOS = Timeouts.nanos(5_000);
+
+    /**
+     * The next step.
+     *
+     * @param entry the entry to propose; null if the transition must wait
+     * @param blocked true if the wait probably needs an operator
+     */
+    public record NextStep(@Nullable LogEntry entry, String message, boolean blocked) {}
+
+    private final GroupSnapshot snapshot;
+    private final Transition transition;
+    private final TransitionMembers members;
+
+    private TransitionPlanner(GroupSnapshot snapshot, Transition transition) {
+        this.snapshot = snapshot;
+        this.transition = transition;
+        this.members = TransitionMembers.of(snapshot, transition);
+    }
+
+    /** The next step of a transition that is in progress. */
+    public static NextStep next(GroupSnapshot snapshot, Transition transition) {
+        TransitionPlanner planner = new TransitionPlanner(snapshot, transition);
+        return transition.stage() == Stage.DETACHING ? planner.detach() : planner.proceed();
+    }
+
+    private NextStep proceed() {
+        Group group = snapshot.group();
+        if (group == null ? AdoptionRule.isPaused(snapshot) : snapshot.pause() != null) {
+            return blocked("the group is paused");
+        }
+        if (group != null && !(group.phase() instanceof Phase.Steady && SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
+            return waiting(transition.assignment().description());
+        }
+        String error = members.error();
+        if (error != null) {
+            return blocked(error);
+        }
+        String down = members.notRunning();
+        boolean restarting = transition.assignment().action() == Action.RESTART
+                && transition.assignment().members().stream().anyMatch(member -> snapshot.isFresh(member) && members.status(member) == null);
+        if (down != null && !restarting) {
+            return blocked(down);
+        }
+        if (!members.allAnswered()) {
+            return waiting(transition.assignment().description());
+        }
+        if (transition.purpose() == Purpose.ADOPTION) {
+            return group == null ? prepare() : completeAdoption(group);
+        }
+        return group == null ? restore() : beginRelease(group);
+    }
+
+    /** An adoption, while the group is not managed yet. Replicas restart now, before commits wait for them. */
+    private NextStep prepare() {
+        if (!members.needing(Method.ONLINE).isEmpty()) {
+            return applyOnline();
+        }
+        String broken = members.notReplicating();
+        if (broken != null) {
+            return blocked(broken);
+        }
+        if (!replicasToRestart().isEmpty()) {
+            return restartReplica(replicasToRestart().first());
+        }
+        Verdict verdict = AdoptionRule.checkRequested(snapshot, transition.request().actor(), false);
+        return verdict instanceof Verdict.Fire fire ? new NextStep(fire.entry(), fire.message(), false) : blocked(verdict.message());
+    }
+
+    private NextStep completeAdoption(Group group) {
+        SortedSet<String> restarts = replicasToRestart();
+        for (String member : restarts) {
+            // The former primary, which is kept from rejoining: see TransitionRules.mustRestartFirst.
+            if (group.member(member).status() == MembershipStatus.OUT_OF_SYNC) {
+                return members.report(member).sealedEpoch() == group.epoch() ? restart(member) : waiting("fencing " + member);
+            }
+        }
+        if (!members.needing(Method.CONFIG_FILE).isEmpty()) {
+            return assign(Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the configuration file");
+        }
+        String broken = members.notReplicating();
+        if (broken != null) {
+            return blocked(broken);
+        }
+        if (!members.needing(Method.ONLINE).isEmpty()) {
+            return applyOnline();
+        }
+        if (!restarts.isEmpty()) {
+            return restartReplica(restarts.first());
+        }
+        boolean primaryPending = members.needing(Method.RESTART).contains(group.primary());
+        if (primaryPending && !transition.request().noSwitchover()) {
+            return switchOver(group, null);
+        }
+        if (acksSuspended()) {
+            return setAcksSuspended(false);
+        }
+        if (group.requiredAcks() < group.desiredAcks() && !group.replicas().isEmpty()) {
+            return waiting("waiting for the replicas to acknowledge commits");
+        }
+        return complete("adopted; the primary is " + describe(group.primary())
+                + (primaryPending ? ", which still needs a restart (run 'hactl adopt " + group.name() + "' once clients can follow a switchover)" : ""));
+    }
+
+    /** A release, while the group is still managed. Only a managed group can switch over, so all restarts come first. */
+    private NextStep beginRelease(Group group) {
+        String broken = members.notReplicating();
+        if (broken != null) {
+            return blocked(broken);
+        }
+        if (!transition.request().noSwitchover()) {
+            String target = members.primaryAfterRelease();
+            if (members.needing(Method.RESTART).contains(target)) {
+                return target.equals(group.primary()) ? switchOver(group, null) : restartReplica(target);
+            }
+            if (!target.equals(group.primary())) {
+                return switchOver(group, target);
+            }
+        }
+        if (!replicasToRestart().isEmpty()) {
+            return restartReplica(replicasToRestart().first());
+        }
+        // The records are frozen from here on. A DNS server that is down delays the release, but does not prevent it.
+        if (group.dns().publishedEpoch() < group.epoch() && snapshot.phaseNanos() < Timeouts.nanos(10_000)) {
+            return waiting("waiting for DNS to show " + group.primary());
+        }
+        // Otherwise commits would hang as soon as the replicas have their original settings.
+        NextStep suspension = suspendAcks(group);
+        return suspension != null ? suspension : advance(Stage.DETACHING, Assignment.plan("ending the lease of " + group.primary()), true);
+    }
+
+    /**
+     * Waits until the primary's agent has stopped enforcing its lease. The group is not given up earlier, because a primary whose lease
+     * expired first needs the masters to become writable again.
+     */
+    private NextStep detach() {
+        Group group = snapshot.adopted();
+        String primary = group.primary();
+        if (snapshot.primaryExited() || snapshot.primaryRestarted()) {
+            // The process that may have been writable without a lease is gone, and its successor starts fenced.
+            return advance(Stage.RUNNING, Assignment.plan("managed again, because the server of " + primary + " has exited"), false);
+        }
+        if (!snapshot.isFresh(primary)) {
+            return blocked("the agent of " + primary + " does not report, and may have stopped enforcing its lease, so no failover is possible");
+        }
+        MemberReport report = members.report(primary);
+        return members.status(primary) != null && report.acceptedEpoch() == 0 && report.writable()
+                ? new NextStep(
+                        new TransitionEntries.GroupReleased(group.name(), group.epoch(), transition.request().actor(), snapshot.timestampMillis()),
+                        primary + " no longer needs a lease", false)
+                : waiting(transition.assignment().description());
+    }
+
+    /** A release, once the group is no longer managed, or if its adoption did not get that far. */
+    private NextStep restore() {
+        if (!replicasToRestart().isEmpty()) {
+            return restartReplica(replicasToRestart().first());
+        }
+        if (!members.needing(Method.ONLINE).isEmpty()) {
+            return applyOnline();
+        }
+        Action last = transition.assignment().action();
+        SortedSet<String> pending = members.matching(member -> !members.changes(member).isEmpty());
+        if (!members.needing(Method.CONFIG_FILE).isEmpty() || (last != Action.CONFIGURE && last != Action.FINISH)) {
+            return assign(Action.CONFIGURE, 0, members.names(), "removing the configuration file");
+        }
+        if (last != Action.FINISH) {
+            return assign(Action.FINISH, 0, members.matching(member -> !pending.contains(member)), "deleting the stored original settings");
+        }
+        return complete("released" + (members.primary().isEmpty() ? "" : "; the primary is " + describe(members.primary()))
+                + (pending.isEmpty() ? "" : "; some settings of " + String.join(", ", pending) + " are restored only by the next restart"));
+    }
+
+    private NextStep applyOnline() {
+        if (transition.purpose() == Purpose.ADOPTION && members.primary().isEmpty()) {
+            return blocked("the primary is ambiguous");
+        }
+        int stage = members.names().stream().mapToInt(this::firstStage).min().orElseThrow();
+        return assign(Action.APPLY_ONLINE, stage, members.matching(member -> firstStage(member) == stage), "applying online changes (stage " + stage + ")");
+    }
+
+    private int firstStage(String member) {
+        return members.changes(member).stream()
+                .filter(change -> change.method() == Method.ONLINE)
+                .mapToInt(ServerChange::stage)
+                .min()
+                .orElse(Integer.MAX_VALUE);
+    }
+
+    private SortedSet<String> replicasToRestart() {
+        SortedSet<String> replicas = members.needing(Method.RESTART);
+        replicas.remove(members.primary());
+        return replicas;
+    }
+
+    /** Restarts a replica once those restarted before it can serve reads again, and no commit would wait for it. */
+    private NextStep restartReplica(String member) {
+        for (String earlier : members.matching(name -> transition.restarted().contains(name))) {
+            MemberReport report = members.report(earlier);
+            boolean delayed = Stream.concat(report.problems().stream(), report.eligibility().blockers().stream())
+                    .anyMatch(problem -> problem.code() == ProblemCode.DELAYED_REPLICA);
+            if (!delayed && report.lagMillis() > snapshot.timeouts().readMaxLagMillis()) {
+                return waiting("waiting for " + earlier + " to catch up");
+            }
+        }
+        Group group = snapshot.group();
+        if (group != null && group.replicas().size() > 1 && GoalPlanner.caughtUpReplicasWithout(snapshot, member) < group.desiredAcks()) {
+            return waiting("waiting for the replicas other than " + member + " to catch up");
+        }
+        return restart(member);
+    }
+
+    private NextStep restart(String member) {
+        if (transition.restarted().contains(member)) {
+            return blocked(member + " was restarted, but still needs " + pendingSettings(member, Method.RESTART)
+                    + "; check that the server reads the arbiter's configuration file last");
+        }
+        Group group = snapshot.group();
+        NextStep suspension = group != null && group.members().size() == 2 ? suspendAcks(group) : null;
+        return suspension != null
+                ? suspension
+                : advance(Stage.RUNNING,
+                        new Assignment(Action.RESTART, 0, members.report(member).instance(), new TreeSet<>(Set.of(member)), "restarting " + member),
+                        acksSuspended());
+    }
+
+    private NextStep switchOver(Group group, @Nullable String target) {
+        if (transition.switchovers() >= MAX_SWITCHOVERS) {
+            return acksSuspended()
+                    ? setAcksSuspended(false)
+                    : blocked(MAX_SWITCHOVERS + " switchovers were attempted (hactl log " + group.name() + " shows why they were aborted)");
+        }
+        if (snapshot.timestamps().abortedNanos() > snapshot.nowNanos() - SWITCHOVER_RETRY_NANOS) {
+            return waiting("the switchover was aborted, and will be retried");
+        }
+        CommandOutcome outcome = SwitchoverInitiator.validate(
+                snapshot, target, transition.request().actor(), "hactl " + Transition.command(transition.purpose()));
+        if (!(outcome.entry() instanceof SwitchEntries.PreparationStarted started)) {
+            return blocked(outcome.message());
+        }
+        boolean allReplicas = TransitionRules.drainsToAllReplicas(snapshot, started.candidate());
+        for (String member : members.matching(name -> allReplicas || name.equals(started.candidate()))) {
+            if (members.report(member).lagMillis() > CatchUpRules.MAX_LAG_MILLIS) {
+                return waiting("waiting for " + member + " to catch up");
+            }
+        }
+        // The old primary will be the only replica, and is restarted next.
+        NextStep suspension = group.members().size() == 2 && members.needing(Method.RESTART).contains(group.primary()) ? suspendAcks(group) : null;
+        return suspension != null ? suspension : new NextStep(started, "switching over to " + started.candidate(), false);
+    }
+
+    /** The next step towards commits that wait for no replica; null once that is so. */
+    private @Nullable NextStep suspendAcks(Group group) {
+        if (group.desiredAcks() > 0) {
+            return setAcksSuspended(true);
+        }
+        return group.requiredAcks() > 0 || members.report(group.primary()).requiredAcks() > 0 ? waiting(transition.assignment().description()) : null;
+    }
+
+    private NextStep setAcksSuspended(boolean suspended) {
+        return advance(Stage.RUNNING, Assignment.plan(suspended ? "writes no longer depend on a replica" : "writes depend on a replica again"), suspended);
+    }
+
+    private boolean acksSuspended() {
+        return snapshot.group() != null && snapshot.adopted().maintenance().overrides().acksSuspended();
+    }
+
+    /** Assigns a task, unless the members have just done the same one without effect. */
+    private NextStep assign(Action action, int stage, SortedSet<String> targets, String description) {
+        Assignment last = transition.assignment();
+        if (last.action() == action && last.stage() == stage && last.members().containsAll(targets)) {
+            Method method = action == Action.APPLY_ONLINE ? Method.ONLINE : Method.CONFIG_FILE;
+            String member = members.needing(method).stream().filter(name -> targets.contains(name)).findFirst().orElseThrow();
+            return blocked(member + " still needs " + pendingSettings(member, method));
+        }
+        return advance(Stage.RUNNING, new Assignment(action, stage, "", targets, description + " on " + String.join(", ", targets)), acksSuspended());
+    }
+
+    private String pendingSettings(String member, Method method) {
+        return members.changes(member).stream()
+                .filter(change -> change.method() == method)
+                .map(change -> change.setting() + "=" + change.desired())
+                .collect(Collectors.joining(", "));
+    }
+
+    private String describe(String member) {
+        return member + " (" + members.report(member).address() + ")";
+    }
+
+    private NextStep complete(String result) {
+        return advance(Stage.DONE, Assignment.plan(result), false);
+    }
+
+    private NextStep advance(Stage stage, Assignment assignment, boolean acksSuspended) {
+        long epoch = snapshot.group() == null ? 0 : snapshot.adopted().epoch();
+        return new NextStep(
+                new TransitionEntries.TransitionAdvanced(snapshot.name(), epoch, transition.taskId(), stage, assignment, acksSuspended, snapshot.timestampMillis()),
+                assignment.description(), false);
+    }
+
+    private static NextStep waiting(String message) {
+        return new NextStep(null, message, false);
+    }
+
+    private static NextStep blocked(String message) {
+        return new NextStep(null, message, true);
+    }
+}
