@@ -1,7 +1,12 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 
@@ -23,7 +28,9 @@ final class AclRequirements {
             "+bgsave",
             "+failover|abort",
             "+acl|dryrun",
-            "+acl|list");
+            "+acl|list",
+            "+subscribe",
+            "&" + SentinelDiscovery.HELLO_CHANNEL);
 
     /**
      * The commands that the agent uses, including for login. Each may be renamed on the server
@@ -91,7 +98,29 @@ final class AclRequirements {
 
     /** The command that creates the agent's account. */
     static String createUserCommand(String user) {
-        return "ACL SETUSER " + user + " on >PASSWORD nocommands resetkeys resetchannels "
-                + String.join(" ", ACL_RULES);
+        return "ACL SETUSER " + user + " " + accountRules(">PASSWORD");
+    }
+
+    /** All rules of the agent's account, separated by spaces. */
+    static String accountRules(String passwordRule) {
+        return "on " + passwordRule + " nocommands resetkeys resetchannels " + String.join(" ", ACL_RULES);
+    }
+
+    /** The rule for a password as {@code ACL LIST} shows it, which is its hash. */
+    static String passwordRule(String password) {
+        try {
+            return "#" + HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(password.getBytes(StandardCharsets.UTF_8)));
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("this JVM does not support SHA-256", e);
+        }
+    }
+
+    /** An account's rules in a response to {@code ACL LIST}; empty if there is no such account. */
+    static List<String> rulesOf(String user, Object aclList) {
+        return ((List<?>) aclList).stream()
+                .map(RedisConnection::text)
+                .filter(line -> line.startsWith("user " + user + " "))
+                .flatMap(line -> Stream.of(line.split(" ", -1)).skip(2))
+                .toList();
     }
 }

@@ -10,7 +10,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -27,25 +26,13 @@ import org.slf4j.LoggerFactory;
 final class RedisConfigChecks {
     private static final Logger LOG = LoggerFactory.getLogger(RedisConfigChecks.class);
 
-    private static final long MIN_BACKLOG_BYTES = 16L << 20;
-
     /**
      * A list of output buffer limits, of which only the first, for normal clients, is compared. Operators raise the
      * replica limit on a single server for a full resync.
      */
     private static final String OUTPUT_LIMIT = "client-output-buffer-limit";
 
-    private static final String[] CONFIG_GET = {
-        "CONFIG",
-        "GET",
-        "replica-read-only",
-        "replica-serve-stale-data",
-        "replica-ignore-maxmemory",
-        "replica-ignore-disk-write-errors",
-        "repl-backlog-size",
-        "repl-backlog-ttl",
-        "repl-ping-replica-period",
-        "min-replicas-max-lag",
+    private static final String[] CONFIG_GET = Stream.of(List.of("CONFIG", "GET"), RedisAdoptionPlan.SETTINGS, List.of(
         "masteruser",
         "masterauth",
         "tls-replication",
@@ -61,8 +48,7 @@ final class RedisConfigChecks {
         "timeout",
         "appendonly",
         "dir",
-        ConfigSnapshot.DATABASES
-    };
+        ConfigSnapshot.DATABASES)).flatMap(List::stream).toArray(String[]::new);
 
     /** The settings that should match across members; those that the server has are reported. */
     private static final List<String> SHARED_SETTINGS = List.of(
@@ -86,11 +72,6 @@ final class RedisConfigChecks {
 
     /** The modules built into Valkey 9 and Redis 8, which an older server neither can nor needs to load. */
     private static final List<String> BUILT_IN_MODULES = List.of("lua", "vectorset");
-
-    /** Lists the subscribers. A Sentinel has a pub/sub connection to each server that it monitors. */
-    private static final String[] LIST_SUBSCRIBERS = {"CLIENT", "LIST", "TYPE", "pubsub"};
-
-    private static final Pattern SENTINEL = Pattern.compile("addr=(\\S+):\\d+ .*name=sentinel-\\w+-pubsub");
 
     private static final Pattern MODULE = Pattern.compile("(?m)^module:name=([^,\r]+)");
 
@@ -198,7 +179,7 @@ final class RedisConfigChecks {
     private void checkAll(RedisConnection connection, long deadlineNanos) throws RedisException {
         List<Object> replies = connection.query(
                 deadlineNanos,
-                List.<String[]>of(ServerInfo.COMMAND, CONFIG_GET, ACL_LIST, INFO_MODULES, LIST_SUBSCRIBERS));
+                List.<String[]>of(ServerInfo.COMMAND, CONFIG_GET, ACL_LIST, INFO_MODULES, SentinelDiscovery.LIST_SUBSCRIBERS));
         RedisConnection.check(replies.get(0));
         ServerInfo info = ServerInfo.parse(RedisConnection.text(replies.get(0)));
         // If CONFIG GET or CLIENT LIST is unavailable, the probe or the check of the agent's commands reports it.
@@ -224,7 +205,7 @@ final class RedisConfigChecks {
         });
         checkSentinels(RedisConnection.text(replies.get(4)));
         if (!config.isEmpty()) {
-            check("the replication settings", () -> checkReplicationSettings(config, problems));
+            check("the replication settings", () -> problems.addAll(new RedisAdoptionPlan(config).problems()));
             directory = config.getOrDefault("dir", "");
             promoteLast = checkDirectoryUnwritable(problems);
             checkEncryption(config);
@@ -249,13 +230,12 @@ final class RedisConfigChecks {
     }
 
     private void checkSentinels(String subscribers) {
-        Matcher sentinel = SENTINEL.matcher(subscribers);
-        if (sentinel.find()) {
+        List<SentinelDiscovery.Subscriber> sentinels = SentinelDiscovery.parse(subscribers);
+        if (!sentinels.isEmpty()) {
             problems.add(Problem.warning(
                     ProblemCode.REDIS_SENTINEL_ATTACHED,
-                    "A Redis Sentinel at " + sentinel.group(1) + " monitors this server and would fail it over too.",
-                    "Run redis-cli -h " + sentinel.group(1)
-                            + " -p 26379 SENTINEL REMOVE NAME, and the same for each other Sentinel."));
+                    "A Redis Sentinel at " + sentinels.get(0).host() + " monitors this server and would fail it over too.",
+                    "Run 'hactl adopt' for the group, or SENTINEL REMOVE NAME on every Sentinel."));
         }
     }
 
@@ -422,69 +402,6 @@ final class RedisConfigChecks {
             LOG.debug("cannot determine whether the server can write to {}", directory, e);
         }
         return false;
-    }
-
-    private static void checkReplicationSettings(Map<String, String> config, List<Problem> found) {
-        expectSetting(
-                config, found, "replica-read-only", "yes", "A replica accepts writes that no other server receives.");
-        expectSetting(
-                config,
-                found,
-                "replica-serve-stale-data",
-                "yes",
-                "The agent cannot save a fenced server's errant writes.");
-        expectSetting(config, found, "replica-ignore-maxmemory", "yes", "A replica evicts keys that its source keeps.");
-        expectSetting(
-                config,
-                found,
-                "replica-ignore-disk-write-errors",
-                "no",
-                "A replica acknowledges writes that it cannot persist.");
-        expectSetting(
-                config,
-                found,
-                "repl-backlog-ttl",
-                "0",
-                "A primary without replicas drops its backlog after that many seconds, which forces a full resync.");
-        long backlog = number(config, "repl-backlog-size");
-        if (backlog < MIN_BACKLOG_BYTES) {
-            found.add(unsafe(
-                    "repl-backlog-size",
-                    backlog + " (must be at least " + MIN_BACKLOG_BYTES + ")",
-                    "A replica that misses more than that many bytes needs a full resync.",
-                    "64mb"));
-        }
-        long ping = number(config, "repl-ping-replica-period");
-        if (ping > 1 && ping != LiveSettings.NO_PINGS) {
-            found.add(unsafe(
-                    "repl-ping-replica-period",
-                    ping + " (must be 1)",
-                    "Replicas of an idle primary cannot tell for that many seconds whether it is alive.",
-                    "1"));
-        }
-        if (number(config, "min-replicas-max-lag") == 0) {
-            found.add(unsafe(
-                    "min-replicas-max-lag",
-                    "0 (must be at least 1)",
-                    "min-replicas-to-write has no effect, so a switchover cannot stop writes.",
-                    "10"));
-        }
-    }
-
-    private static void expectSetting(
-            Map<String, String> config, List<Problem> found, String name, String value, String reason) {
-        String actual = config.getOrDefault(name, value);
-        if (!actual.equals(value)) {
-            found.add(unsafe(name, actual + " (must be " + value + ")", reason, value));
-        }
-    }
-
-    private static Problem unsafe(String name, String actual, String consequence, String value) {
-        return Problem.warning(
-                ProblemCode.UNSAFE_SERVER_SETTING,
-                name + " is " + actual + ". " + consequence,
-                "Run CONFIG SET " + name + " " + value + ", and write '" + name + " " + value
-                        + "' into the configuration file.");
     }
 
     private static long number(Map<String, String> config, String name) {

@@ -5,6 +5,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.Problem;
@@ -22,6 +24,7 @@ final class RedisConfigFile {
 
     private final Path file;
     private final TreeSet<String> accounts = new TreeSet<>();
+    private final Map<String, String> lastValues = new TreeMap<>();
     private String defaultUserAcl = ALL_PERMISSIONS;
     private @Nullable String replicaOf;
     private String appendonly = "no";
@@ -53,6 +56,7 @@ final class RedisConfigFile {
                 continue;
             }
             String value = tokens[1].strip().replace("\"", "");
+            lastValues.put(tokens[0].toLowerCase(Locale.ROOT).replace("slave", "replica"), tokens[1].strip());
             switch (tokens[0].toLowerCase(Locale.ROOT)) {
                 case "replicaof", "slaveof" -> replicaOf = value.replaceAll("\\s+", " ");
                 case "replica-read-only", "slave-read-only" -> writableReplica = value.equalsIgnoreCase("no");
@@ -81,6 +85,16 @@ final class RedisConfigFile {
     @Nullable
     String replicaOf() {
         return replicaOf;
+    }
+
+    /** The source after a restart, in the format of {@code CONFIG GET replicaof}; empty for a primary. */
+    String source() {
+        return replicaOf == null || replicaOf.equalsIgnoreCase("no one") ? "" : replicaOf;
+    }
+
+    /** True if each of these lines is the last one for its directive. */
+    boolean hasAll(List<String> lines) {
+        return lines.stream().map(line -> line.split(" ", 2)).allMatch(parts -> parts[1].equals(lastValues.get(parts[0])));
     }
 
     /** True if, after a restart, the server accepts client writes even as a replica or while fenced. */

@@ -242,6 +242,28 @@ final class RedisConnection implements AutoCloseable {
         return replies;
     }
 
+    /** Like {@link #query} for one command, but throws its error. */
+    Object call(long deadlineNanos, String... command) throws RedisException {
+        Object reply = query(deadlineNanos, List.<String[]>of(command)).get(0);
+        check(reply);
+        return reply;
+    }
+
+    /** The next message after a {@code SUBSCRIBE}; empty if none arrives in time. */
+    String awaitMessage(long deadlineNanos) throws RedisException {
+        if (!hasOutstanding()) {
+            outstanding.add(new String[] {"SUBSCRIBE"});
+        }
+        try {
+            return await(deadlineNanos).get(0) instanceof List<?> parts && parts.size() == 3 ? text(parts.get(2)) : "";
+        } catch (RedisException e) {
+            if (e.kind() == RedisException.Kind.NO_RESPONSE) {
+                return "";
+            }
+            throw e;
+        }
+    }
+
     static void check(@Nullable Object response) throws RedisException {
         if (response instanceof JedisDataException error) {
             throw RedisException.rejected(error);

@@ -17,6 +17,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
@@ -54,6 +55,7 @@ public final class RedisEngine implements Engine {
     private final RedisHousekeeper housekeeper;
     private final RedisProbe probe;
     private final RedisOperations operations;
+    private final RedisPreparer preparer;
 
     /** True while this process is running a rebuild. */
     private final AtomicBoolean rebuilding = new AtomicBoolean();
@@ -85,6 +87,7 @@ public final class RedisEngine implements Engine {
         this.probe = new RedisProbe(settings, connections, exitHandler, housekeeper, lossEstimator);
         this.operations = new RedisOperations(
                 settings, connections, probe, exitHandler, connectionReset, commandConnection, fenceConnection);
+        this.preparer = new RedisPreparer(settings, connections, housekeeper);
         housekeeper.start();
     }
 
@@ -126,6 +129,16 @@ public final class RedisEngine implements Engine {
         housekeeper.markAdopted();
     }
 
+    @Override
+    public void markReleased() {
+        housekeeper.markReleased();
+    }
+
+    @Override
+    public ServerPreparer preparer() {
+        return preparer;
+    }
+
     // Probes.
 
     @Override
@@ -163,6 +176,13 @@ public final class RedisEngine implements Engine {
 
     // Commands.
 
+    /** Records the server's original settings if necessary, and returns the deadline of a command that changes them. */
+    private long beginChange(Duration timeout) {
+        long deadline = deadline(timeout);
+        preparer.recordOriginals(commandConnection, attachedProcess(), deadline);
+        return deadline;
+    }
+
     @Override
     public void kill() throws EngineException {
         operations.kill();
@@ -184,7 +204,7 @@ public final class RedisEngine implements Engine {
         // A failed drain enables writes again.
         probe.monitor().writability().beginEnablingWrites();
         try {
-            return operations.drain(deadline(timeout));
+            return operations.drain(beginChange(timeout));
         } finally {
             probe.monitor().writability().endEnablingWrites();
         }
@@ -201,7 +221,7 @@ public final class RedisEngine implements Engine {
         requireComplete("enabling writes");
         probe.monitor().writability().beginEnablingWrites();
         try {
-            operations.promote(request, leaseValid, deadline(timeout));
+            operations.promote(request, leaseValid, beginChange(timeout));
         } finally {
             probe.monitor().writability().endEnablingWrites();
         }
@@ -215,7 +235,7 @@ public final class RedisEngine implements Engine {
     @Override
     public void follow(FollowRequest request, Duration timeout) throws EngineException {
         requireComplete("replicating from " + request.source());
-        operations.follow(request, deadline(timeout));
+        operations.follow(request, beginChange(timeout));
     }
 
     @Override
@@ -225,7 +245,7 @@ public final class RedisEngine implements Engine {
 
     @Override
     public void setRequiredAcks(int expectedAcks, int requiredAcks, Duration timeout) throws EngineException {
-        operations.setRequiredAcks(expectedAcks, requiredAcks, deadline(timeout));
+        operations.setRequiredAcks(expectedAcks, requiredAcks, beginChange(timeout));
     }
 
     @Override
@@ -248,7 +268,7 @@ public final class RedisEngine implements Engine {
         }
         try {
             new FullResync(settings, slowConnection, marker)
-                    .run(probe.monitor().requireKnown(operation), donor, progress, deadline(timeout));
+                    .run(probe.monitor().requireKnown(operation), donor, progress, beginChange(timeout));
             probe.onFullResync();
         } finally {
             rebuilding.set(false);

@@ -10,6 +10,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.common.model.ConfigSnapshot;
@@ -48,6 +49,7 @@ final class RedisHousekeeper implements AutoCloseable {
     private final List<ReconnectingRedisConnection> keptAlive;
     private final ConnectionReset connectionReset;
     private final PersistenceLossEstimator lossEstimator;
+    private final AtomicBoolean checkRequested = new AtomicBoolean();
     private final AtomicBoolean woken = new AtomicBoolean();
     private final @Nullable DiskCanary canary;
     private final AccountDigests accountDigests = new AccountDigests();
@@ -115,6 +117,23 @@ final class RedisHousekeeper implements AutoCloseable {
     /** Allows the changes that this class makes: aborting a {@code FAILOVER}, and writing the disk canary. */
     void markAdopted() {
         adopted = true;
+    }
+
+    void markReleased() {
+        adopted = false;
+    }
+
+    /** Runs the checks soon, because the server's settings have changed. */
+    void recheck() {
+        checkRequested.set(true);
+        woken.set(true);
+        LockSupport.unpark(thread);
+    }
+
+    void deleteCanary() throws EngineException {
+        if (canary != null) {
+            canary.delete();
+        }
     }
 
     boolean isAdopted() {
@@ -292,7 +311,7 @@ final class RedisHousekeeper implements AutoCloseable {
                 }
                 attempt("aborting a FAILOVER", () -> abortStuckFailover(server));
                 attempt("checking for paused writes", () -> checkPausedWrites(server));
-                if (newProcess || incompleteChecks > 0 || System.nanoTime() - nextCheckNanos >= 0) {
+                if (checkRequested.getAndSet(false) || newProcess || incompleteChecks > 0 || System.nanoTime() - nextCheckNanos >= 0) {
                     check(server);
                     nextCheckNanos = System.nanoTime() + CHECK_INTERVAL_NANOS;
                 }

@@ -8,6 +8,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineContext;
 import org.haarbiter.agent.engine.EngineSettings;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
@@ -30,6 +31,8 @@ import org.jspecify.annotations.Nullable;
  * @param timeouts the server and disk timeouts
  * @param stateDirectory the agent's state directory, which holds the rebuild marker
  * @param secure true if the agent authenticates to the masters, in which case its server should be secured too
+ * @param commands the commands that act on the host; Redis uses only {@code configure-command}
+ * @param sentinel the settings for a group that Redis Sentinel monitors before its adoption
  */
 public record RedisSettings(
         HostPort address,
@@ -42,7 +45,9 @@ public record RedisSettings(
         @Nullable TlsSettings tls,
         ServerTimeouts timeouts,
         Path stateDirectory,
-        boolean secure)
+        boolean secure,
+        ServerCommands commands,
+        SentinelAccess sentinel)
         implements EngineSettings {
     private static final Pattern COMMAND_NAME = Pattern.compile("[^\\s\"']{1,200}");
 
@@ -65,7 +70,9 @@ public record RedisSettings(
                 TlsSettings.read(section.section("tls")),
                 ServerTimeouts.read(section, context.timing()),
                 context.stateDirectory(),
-                context.secure());
+                context.secure(),
+                ServerCommands.read(section),
+                SentinelAccess.read(section));
     }
 
     private static Map<String, String> renamedCommands(SettingsSection section) {

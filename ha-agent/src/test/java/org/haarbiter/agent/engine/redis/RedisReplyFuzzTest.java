@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.common.fuzz.Fuzz;
 import org.haarbiter.common.model.HostPort;
@@ -35,7 +36,7 @@ class RedisReplyFuzzTest {
             null,
             new ServerTimeouts(1_000, 1_000, 1_000, 2),
             Path.of("state"),
-            false));
+            false, ServerCommands.NONE, SentinelAccess.DEFAULT));
 
     @Test
     void anyReplyIsParsedOrRejected() {

@@ -18,6 +18,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
@@ -95,7 +96,7 @@ class SlowServerFenceTest {
                     null,
                     new ServerTimeouts(1_000, 1_000, 1_000, 2),
                     directory,
-                    false);
+                    false, ServerCommands.NONE, SentinelAccess.DEFAULT);
             RedisConnections connections = new RedisConnections(settings);
             RedisProcess redisProcess = new RedisProcess(child, "");
             try (ReconnectingRedisConnection connection = new ReconnectingRedisConnection(connections);

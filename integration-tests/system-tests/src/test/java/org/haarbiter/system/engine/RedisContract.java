@@ -32,9 +32,11 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.redis.RedisEngine;
 import org.haarbiter.agent.engine.redis.RedisSettings;
+import org.haarbiter.agent.engine.redis.SentinelAccess;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
@@ -106,7 +108,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 tls,
                 new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2),
                 workDir.resolve("agent-of-" + server.name()),
-                tls != null);
+                tls != null, ServerCommands.NONE, SentinelAccess.DEFAULT);
     }
 
     @Test
