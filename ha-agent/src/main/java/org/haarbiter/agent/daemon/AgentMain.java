@@ -30,6 +30,8 @@ public final class AgentMain {
             Monitors, fences and promotes the database servers on this host. Without a command, runs the agent.
 
             Commands:
+              join               Set up and start an agent for the server on this host; see 'ha-agent join --help'.
+              leave              Reverse a join. Neither command takes --config.
               check              Check that this host is ready: the settings, the server's configuration, account
                                  privileges, disk, ports, masters and certificates. Changes nothing.
               fence-after-stop   Fence the server, unless SERVICE_RESULT shows that the agent stopped gracefully or the

@@ -90,6 +90,11 @@ public final class JoinClient {
         return scope.body().getSettings();
     }
 
+    /** True if the masters have one of these root CAs, given as PEM. */
+    public boolean hasCa(String pem) {
+        return Pem.parseCertificates(pem).stream().anyMatch(Pem.parseCertificates(ca)::contains);
+    }
+
     /** The IP address from which this host reaches the leader. */
     public String localAddress() {
         return scope.localAddress();

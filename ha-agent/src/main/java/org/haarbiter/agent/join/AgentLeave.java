@@ -1,0 +1,60 @@
+package org.haarbiter.agent.join;
+
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.haarbiter.common.join.JoinException;
+
+/** {@code ha-agent leave}: reverses a join, unless the server still depends on its agent. Can be repeated after a failure. */
+final class AgentLeave {
+    static final List<String> OPTIONS = List.of("--socket", "--admin-credentials-file", "--force", "--dry-run");
+
+    private AgentLeave() {}
+
+    static void run(HostOptions options, HostChanges changes) throws IOException, JoinException {
+        AgentLayout layout = select(options.operands());
+        JoinedServer server = JoinedServer.read(layout);
+        try (ServerSetup setup = ServerSetups.open(ServerSetups.find(server.port()), options)) {
+            if (isAdopted(layout, server, setup)) {
+                if (!options.has("--force")) {
+                    throw new JoinException("The group " + layout.group() + " is adopted. Without its agent this server would stay"
+                            + " read-only after a restart, and commits could hang. Run 'hactl release " + layout.group() + "' first.");
+                }
+                changes.note("  kept: the server settings of the adoption; the server still starts fenced");
+            }
+            changes.execute("systemctl", "disable", "--now", layout.unit());
+            changes.delete(layout.settings());
+            setup.uninstall(server.agentUser(), server.replicationUser(), changes);
+        }
+        Path socketUnit = AgentLayout.UNITS.resolve(layout.helperSocketUnit());
+        if (Files.exists(socketUnit)) {
+            changes.execute("systemctl", "stop", layout.helperSocketUnit());
+        }
+        for (Path path : List.of(socketUnit, layout.helperServiceFile(), layout.dropIn(), layout.stateDirectory().resolve("epoch"), layout.directory())) {
+            changes.delete(path);
+        }
+        changes.execute("systemctl", "daemon-reload");
+        changes.note("  kept: " + layout.stateDirectory() + ", with the key for a later join and any exported errant transactions");
+        changes.note(options.has("--dry-run") ? "This was a dry run. Nothing was changed." : "Left the group " + layout.group() + ".");
+    }
+
+    private static AgentLayout select(List<String> operands) throws IOException, JoinException {
+        List<String> groups = AgentLayout.joined().stream().map(AgentLayout::group).toList();
+        if (groups.isEmpty()) {
+            throw new JoinException("No server of this host has joined a group.");
+        }
+        List<String> selected = operands.isEmpty() ? groups : operands;
+        if (selected.size() != 1 || !groups.containsAll(selected)) {
+            throw new IllegalArgumentException("expected one of the groups " + groups + ", got " + operands);
+        }
+        return new AgentLayout(selected.get(0));
+    }
+
+    private static boolean isAdopted(AgentLayout layout, JoinedServer server, ServerSetup setup) throws IOException, JoinException {
+        try (DirectoryStream<Path> markers = Files.newDirectoryStream(setup.dataDirectory(), ".ha-arbiter-adopted." + layout.group() + ".*")) {
+            return markers.iterator().hasNext() || ServerSetups.installer(layout, server).isInstalled();
+        }
+    }
+}

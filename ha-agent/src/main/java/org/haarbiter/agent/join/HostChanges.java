@@ -1,0 +1,107 @@
+package org.haarbiter.agent.join;
+
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Objects;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.join.JoinException;
+import org.jspecify.annotations.Nullable;
+
+/** Changes this host, and prints each change. A dry run only prints. */
+final class HostChanges {
+    /** One change of the host or its server. */
+    interface Change {
+        void apply() throws IOException, JoinException;
+    }
+
+    private final boolean dryRun;
+    private final PrintStream out;
+
+    HostChanges(boolean dryRun, PrintStream out) {
+        this.dryRun = dryRun;
+        this.out = out;
+    }
+
+    void note(String text) {
+        out.println(text);
+    }
+
+    /** Applies a change, whose description is an imperative such as "create the account x". */
+    void apply(String description, Change change) throws IOException, JoinException {
+        if (!dryRun) {
+            change.apply();
+        }
+        report(description);
+    }
+
+    void report(String description) {
+        out.println((dryRun ? "  would " : "  done: ") + description);
+    }
+
+    /** Writes a file that all users can read. */
+    void write(Path file, String text) throws IOException, JoinException {
+        write(file, text, null);
+    }
+
+    /** As {@link #replace}; a file that already has this text is left alone. */
+    void write(Path file, String text, @Nullable String owner) throws IOException, JoinException {
+        if (!Files.exists(file) || !Files.readString(file).equals(text)) {
+            apply("write " + file, () -> replace(file, text, owner));
+        }
+    }
+
+    /** Deletes a file or a directory tree, if it exists. */
+    void delete(Path path) throws IOException, JoinException {
+        if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
+            apply("delete " + path, () -> run("rm", "-r", "--", path.toString()));
+        }
+    }
+
+    void execute(String... command) throws IOException, JoinException {
+        apply("run " + String.join(" ", command), () -> run(command));
+    }
+
+    /**
+     * Atomically and durably replaces a file in a directory that only root can write, which is created if needed.
+     *
+     * @param owner the only user who can read the file; null for a file of root that all users can read
+     */
+    static void replace(Path file, String text, @Nullable String owner) throws IOException {
+        Path directory = Files.createDirectories(Objects.requireNonNull(file.getParent()));
+        Path temp = Files.createTempFile(directory, ".ha-arbiter", ".new");
+        try {
+            Files.writeString(temp, text);
+            if (owner == null) {
+                Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("rw-r--r--"));
+            } else {
+                Files.setOwner(temp, file.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName(owner));
+            }
+            DurableFiles.syncFile(temp);
+            Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE);
+            DurableFiles.syncDirectory(directory);
+        } finally {
+            Files.deleteIfExists(temp);
+        }
+    }
+
+    static String unitProperty(String unit, String property) throws IOException, JoinException {
+        return run("systemctl", "show", "--value", "--property=" + property, "--", unit);
+    }
+
+    /** Runs a command that must succeed, and returns its output. A unit's own timeouts bound systemctl. */
+    static String run(String... command) throws IOException, JoinException {
+        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        process.getOutputStream().close();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
+        if (process.onExit().join().exitValue() != 0) {
+            throw new JoinException("'" + String.join(" ", command) + "' failed: " + output);
+        }
+        return output;
+    }
+}

@@ -1,0 +1,126 @@
+package org.haarbiter.agent.join;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.common.join.JoinException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A process of this host and its listening sockets, as {@code /proc} shows them to root.
+ *
+ * @param arguments the command line, beginning with the program; Redis replaces it with a title
+ * @param unixSockets the paths on which it listens
+ * @param addresses the TCP addresses on which it listens
+ */
+record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets, List<InetSocketAddress> addresses) {
+    private static final Pattern SERVICE = Pattern.compile("/system\\.slice/(?:[^/\n]+\\.slice/)*([^/\n]+\\.service)$", Pattern.MULTILINE);
+
+    /** Reads a process. Sockets of other network namespaces, such as a container's, are omitted. */
+    static ListeningProcess read(int pid) throws IOException {
+        Set<String> targets = new HashSet<>();
+        try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(proc(pid, "fd"))) {
+            for (Path descriptor : descriptors) {
+                try {
+                    targets.add(Files.readSymbolicLink(descriptor).toString());
+                } catch (NoSuchFileException closed) {
+                    // A connection that was closed meanwhile.
+                }
+            }
+        }
+        List<Path> unixSockets = sockets("unix", "00010000", 6, targets).stream()
+                .filter(row -> row.length > 7 && row[7].startsWith("/"))
+                .map(row -> Path.of(row[7]))
+                .toList();
+        List<InetSocketAddress> addresses = new ArrayList<>();
+        for (String table : List.of("tcp", "tcp6")) {
+            for (String[] row : sockets(table, "0A", 9, targets)) {
+                addresses.add(address(row[1]));
+            }
+        }
+        return new ListeningProcess(pid, List.of(Files.readString(proc(pid, "cmdline")).split("\0", -1)), unixSockets, addresses);
+    }
+
+    private static List<String[]> sockets(String table, String listening, int inodeColumn, Set<String> targets) throws IOException {
+        Path file = Path.of("/proc/net", table);
+        if (!Files.exists(file)) {
+            return List.of();
+        }
+        try (Stream<String> lines = Files.lines(file, StandardCharsets.ISO_8859_1)) {
+            return lines.map(line -> line.strip().split(" +", -1))
+                    .filter(row -> row.length > inodeColumn && row[3].equals(listening) && targets.contains("socket:[" + row[inodeColumn] + "]"))
+                    .toList();
+        }
+    }
+
+    /** The kernel prints an address as 32-bit words in the CPU's byte order. */
+    private static InetSocketAddress address(String hex) throws IOException {
+        int colon = hex.indexOf(':');
+        ByteBuffer bytes = ByteBuffer.allocate(colon / 2).order(ByteOrder.nativeOrder());
+        for (int i = 0; i < colon; i += 8) {
+            bytes.putInt(HexFormat.fromHexDigits(hex, i, i + 8));
+        }
+        return new InetSocketAddress(InetAddress.getByAddress(bytes.array()), Integer.parseInt(hex.substring(colon + 1), 16));
+    }
+
+    private static Path proc(int pid, String name) {
+        return Path.of("/proc", Integer.toString(pid), name);
+    }
+
+    List<Integer> ports() {
+        return addresses.stream().map(InetSocketAddress::getPort).distinct().sorted().toList();
+    }
+
+    boolean listensOn(InetAddress host, int port) {
+        return addresses.stream()
+                .anyMatch(bound -> bound.getPort() == port && (bound.getAddress().isAnyLocalAddress() || bound.getAddress().equals(host)));
+    }
+
+    /** The value of {@code NAME=VALUE} on the command line; null if there is none. */
+    @Nullable
+    String option(String name) {
+        return arguments.stream()
+                .filter(argument -> argument.startsWith(name + "="))
+                .map(argument -> argument.substring(name.length() + 1))
+                .findFirst()
+                .orElse(null);
+    }
+
+    String user() throws IOException {
+        return Files.getOwner(proc(pid, "")).getName();
+    }
+
+    String group() throws IOException {
+        return Files.readAttributes(proc(pid, ""), PosixFileAttributes.class).group().getName();
+    }
+
+    /** The service that exists to run this process. A service that merely started it, such as cron, does not count. */
+    String unit() throws IOException, JoinException {
+        Matcher service = SERVICE.matcher(Files.readString(proc(pid, "cgroup")));
+        if (service.find() && HostChanges.unitProperty(service.group(1), "MainPID").equals(Integer.toString(pid))) {
+            return service.group(1);
+        }
+        throw new JoinException(this + " is not the main process of a systemd service. Name its service with --unit.");
+    }
+
+    @Override
+    public String toString() {
+        return arguments.get(0) + " (pid " + pid + ", ports " + ports() + ")";
+    }
+}

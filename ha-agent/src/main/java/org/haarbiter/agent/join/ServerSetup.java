@@ -1,0 +1,43 @@
+package org.haarbiter.agent.join;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.settings.Credentials;
+
+/** The engine's part of a join or a leave: an administrator's session with one running server. */
+interface ServerSetup extends AutoCloseable {
+
+    /** The value of the agent's setting {@code engine}. */
+    String engine();
+
+    /** The product and its version, for display. */
+    String description();
+
+    /** The port for clients and replicas. */
+    int port();
+
+    Path dataDirectory();
+
+    /** Where the server's settings go: the operands for {@link ServerSetups#installer}. Changes nothing. */
+    List<String> configTarget() throws IOException, JoinException;
+
+    /** The agent's section {@code server}, except for {@code credentials-file}, {@code data-directory} and the commands. */
+    Map<String, Object> serverSettings(AgentLayout layout, int backupPort);
+
+    /** Additional lines for the section {@code [Service]} of the agent's unit. */
+    default List<String> unitSettings() {
+        return List.of();
+    }
+
+    /** Creates the accounts, and whatever else the engine needs on this host. Idempotent. */
+    void install(Credentials agent, Credentials replication, HostChanges changes) throws IOException, JoinException;
+
+    /** Reverses {@link #install}, but keeps an account that replication uses. Idempotent. */
+    void uninstall(String agentUser, String replicationUser, HostChanges changes) throws IOException, JoinException;
+
+    @Override
+    void close();
+}

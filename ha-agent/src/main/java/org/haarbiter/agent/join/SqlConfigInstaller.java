@@ -1,0 +1,153 @@
+package org.haarbiter.agent.join;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.join.JoinException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Installs a MySQL or MariaDB option file. Programs that run as root read option files too, so no setting is accepted
+ * that names a user, a program or an arbitrary library.
+ *
+ * @param mainFile the last option file that the server reads by itself
+ * @param section the option group of this server
+ * @param stopDropIn where the equivalent of {@code conf/mysql-stop.conf} goes; null for MariaDB
+ */
+record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nullable Path stopDropIn) implements ConfigInstaller {
+    private static final String INCLUDE_DIRECTORY = "!includedir ";
+    private static final Pattern ALLOWED = Pattern.compile("""
+            (loose_)?(
+              ( (super_)?read_only | offline_mode | event_scheduler | init_rpl_role | server_id | performance_schema
+              | gtid_mode | gtid_strict_mode | enforce_gtid_consistency
+              | binlog_format | sync_binlog | innodb_flush_log_at_trx_commit
+              | sync_relay_log | relay_log_recovery | relay_log_purge | max_relay_log_size
+              | log_(slave|replica)_updates | skip_(slave|replica)_start
+              | (slave|replica)_(net_timeout|preserve_commit_order|parallel_type)
+              | rpl_semi_sync_[a-z_]+
+              )=\\w{1,32}
+            | log_bin(=\\w[\\w.-]{0,99})?
+            | plugin_load_add=(semisync_(source|replica|master|slave)|mysql_clone)\\.so
+            )""", Pattern.COMMENTS);
+
+    static SqlConfigInstaller of(AgentLayout layout, JoinedServer server) {
+        return new SqlConfigInstaller(
+                layout,
+                Path.of(server.configTarget().get(0)),
+                server.configTarget().get(1),
+                server.engine().equals("mysql") ? AgentLayout.UNITS.resolve(server.unit() + ".d/ha-arbiter-stop.conf") : null);
+    }
+
+    @Override
+    public void install(List<String> lines) throws IOException, JoinException {
+        for (String line : lines) {
+            if (!ALLOWED.matcher(line).matches()) {
+                throw new JoinException("'" + line + "' is not a setting that the agent may install.");
+            }
+        }
+        // This encoding preserves every byte of the operator's file.
+        String before = Files.readString(mainFile, StandardCharsets.ISO_8859_1);
+        String include = "\n!include " + besideMainFile() + "\n";
+        String original = before.endsWith(include) ? before.substring(0, before.length() - include.length()) : before.replace(include, "\n");
+        Path target = lines.isEmpty() ? null : lastRead(original);
+        if (target != null) {
+            requireTrusted(Objects.requireNonNull(target.getParent()));
+            HostChanges.replace(
+                    target,
+                    "# Written by 'hactl adopt', and removed by 'hactl release'.\n[" + section + "]\n" + String.join("\n", lines) + "\n",
+                    null);
+        }
+        String after = besideMainFile().equals(target) ? original + include : original;
+        if (!after.equals(before)) {
+            replaceMainFile(after);
+        }
+        for (Path file : candidates()) {
+            if (!file.equals(target)) {
+                Files.deleteIfExists(file);
+            }
+        }
+        if (stopDropIn != null) {
+            if (target == null) {
+                Files.deleteIfExists(stopDropIn);
+            } else {
+                HostChanges.replace(stopDropIn, """
+                        # Written by 'hactl adopt'. Disconnects the clients first, because MySQL's shutdown acknowledges
+                        # commits that still wait for a replica.
+                        [Service]
+                        EnvironmentFile=-/etc/default/ha-arbiter-agent
+                        ExecStop=-%s
+                        """.formatted(layout.helperCommand("offline")), null);
+            }
+            HostChanges.run("systemctl", "daemon-reload");
+        }
+    }
+
+    @Override
+    public boolean isInstalled() throws IOException {
+        return candidates().stream().anyMatch(Files::exists);
+    }
+
+    /** Rejects a path that another user could redirect, and so make root write elsewhere. */
+    static void requireTrusted(Path path) throws IOException, JoinException {
+        for (Path part = path.toRealPath(); part != null; part = part.getParent()) {
+            String owner = Files.getOwner(part).getName();
+            int mode = (Integer) Files.getAttribute(part, "unix:mode");
+            boolean sticky = (mode & 01000) != 0;
+            if (!(owner.equals("root") || owner.equals(System.getProperty("user.name"))) || ((mode & 022) != 0 && !sticky)) {
+                throw new JoinException(part + " must be writable only by root, because root installs the server's settings there."
+                        + " Run: chown root " + part + " && chmod go-w " + part);
+            }
+        }
+    }
+
+    /** A file in the final {@code !includedir} if nothing is read after it; that leaves the operator's files unchanged. */
+    private Path lastRead(String mainText) throws IOException {
+        String last = mainText.lines().map(String::strip).filter(line -> !line.matches("([#;].*)?")).reduce("", (a, b) -> b);
+        if (last.startsWith(INCLUDE_DIRECTORY)) {
+            Path file = inIncludedDirectory(last);
+            try (Stream<Path> others = Files.list(file.getParent())) {
+                if (others.noneMatch(other -> other.toString().endsWith(".cnf") && other.compareTo(file) > 0)) {
+                    return file;
+                }
+            }
+        }
+        return besideMainFile();
+    }
+
+    private List<Path> candidates() throws IOException {
+        return Stream.concat(
+                        Stream.of(besideMainFile()),
+                        Files.readAllLines(mainFile, StandardCharsets.ISO_8859_1).stream()
+                                .map(String::strip)
+                                .filter(line -> line.startsWith(INCLUDE_DIRECTORY))
+                                .map(this::inIncludedDirectory))
+                .toList();
+    }
+
+    private Path inIncludedDirectory(String directive) {
+        // MySQL takes everything after the first dot as the extension.
+        return Path.of(directive.substring(INCLUDE_DIRECTORY.length()).strip(), "zz-ha-arbiter-" + layout.group().replace('.', '_') + ".cnf");
+    }
+
+    private Path besideMainFile() {
+        return mainFile.resolveSibling("ha-arbiter-" + layout.group() + ".cnf");
+    }
+
+    private void replaceMainFile(String text) throws IOException, JoinException {
+        Path file = mainFile.toRealPath();
+        requireTrusted(file);
+        Path temp = file.resolveSibling(file.getFileName() + ".ha-arbiter-new");
+        Files.copy(file, temp, StandardCopyOption.COPY_ATTRIBUTES, StandardCopyOption.REPLACE_EXISTING);
+        Files.writeString(temp, text, StandardCharsets.ISO_8859_1);
+        DurableFiles.syncFile(temp);
+        Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.syncDirectory(Objects.requireNonNull(file.getParent()));
+    }
+}
