@@ -303,12 +303,14 @@ public final class MariadbEngine extends SqlEngine {
         int resetCount = local.resetConnections();
         killClientSessions(target, start + DISCONNECT_TIMEOUT_NANOS);
         if (!readOnly) {
+            killWaitingAppliers(target, start + DISCONNECT_TIMEOUT_NANOS);
             readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, start + FENCE_TIMEOUT_NANOS);
         }
         while (!readOnly && gracePeriod.remainingNanos() > 0 && target.pollExit() == null) {
             // Setting read_only waits for running client statements, and some clients may still be connected.
             long stepDeadline = System.nanoTime() + DISCONNECT_TIMEOUT_NANOS;
             killClientSessions(target, stepDeadline);
+            killWaitingAppliers(target, stepDeadline);
             readOnly = fences.attempt("disabling writes", true, target, readOnlyQuery, stepDeadline + QUERY_WAIT_NANOS);
             if (!readOnly) {
                 // A server with a full listen queue refuses connections immediately; avoid a busy loop.
@@ -330,6 +332,22 @@ public final class MariadbEngine extends SqlEngine {
         }
         fences.killUnlessFenced(
                 target, "it did not become read-only within " + (System.nanoTime() - start) / 1_000_000 + " ms");
+    }
+
+    /** An applier of the external channel that waits for an ack blocks read_only, and STOP SLAVE does not wake it. */
+    private void killWaitingAppliers(ServerProcess target, long deadline) {
+        if (settings().externalChannel() == null) {
+            return;
+        }
+        List<QueryResult> appliers = fences.queryOrNull(
+                "listing waiting appliers",
+                target,
+                "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Slave_SQL','Slave_worker')"
+                        + " AND STATE LIKE 'Waiting for semi-sync ACK%'",
+                deadline);
+        for (int i = 0; appliers != null && i < appliers.get(0).size(); i++) {
+            fences.attempt("killing a waiting applier", false, target, "KILL " + appliers.get(0).text(i, 0), deadline);
+        }
     }
 
     private void killClientSessions(ServerProcess target, long deadline) {

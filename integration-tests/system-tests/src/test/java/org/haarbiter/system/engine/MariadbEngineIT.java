@@ -203,7 +203,6 @@ class MariadbEngineIT extends SqlContract {
                 .withSettings(List.of("version=" + version)));
         resources.add(server);
         server.start();
-        server.awaitReady(EngineNode.TIMEOUT);
         MysqlSettings settings = settings(server, TestAccount.AGENT.password(), server.startCommand());
         nodes.add(newNode(server, version.contains("MariaDB") ? engine(settings) : new MysqlEngine(settings)));
 

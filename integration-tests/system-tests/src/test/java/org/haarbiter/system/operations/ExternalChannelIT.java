@@ -44,7 +44,7 @@ class ExternalChannelIT {
         ServerSpec spec = ServerSpec.of("other", new HostPort("127.0.1.99", 13_306), 99, workDir);
         try (SqlServer other = mysql ? new MysqlServer(spec) : new MariadbServer(spec.withSettings(List.of("gtid_domain_id=9")));
                 TestCluster cluster = TestCluster.open(new TestClusterSpec(
-                        engine, MEMBERS, workDir, false, 1, "wide", "lossless", "drain-timeout-millis: 30000\n"))) {
+                        engine, MEMBERS, workDir, false, 1, "wan", "lossless", "drain-timeout-millis: 30000\n"))) {
             other.start();
             other.awaitReady(TIMEOUT);
             other.enableWritesManually();

@@ -31,7 +31,7 @@ class MysqlUpgradeIT {
         Path workDir = WorkDirectories.create("ha-arbiter-upgrade-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
-                TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 1, "wide", "lossless", "drain-timeout-millis: 30000\n");
+                TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 1, "wan", "lossless", "drain-timeout-millis: 30000\n");
         try (TestCluster cluster = TestCluster.open(spec, server -> {
             MysqlServer mysql = new MysqlServer(server, oldest);
             return server.serverId() == 2 ? mysql : mysql.withLegacyPlugins();
