@@ -6,6 +6,8 @@ defaults:                           # optional; apply to all groups in this file
   on-no-sync-replica: wait          # lossless, with no sync replica left: wait | degrade | block
   priority: 5                       # order of queued failovers: 1 is first, 9 is last
   drills: none                      # what hactl drill may do: none | switchover | kill (the primary's server)
+  site-policy: any                  # where the next primary may be: any | prefer-same | same-only
+  catch-up-timeout-millis: 5000     # how long a failover waits for a preferred replica that is behind
 
 groups:                             # by name; they must be adopted. Unlisted groups are not changed
   members-0001: {priority: 1}
@@ -14,6 +16,8 @@ groups:                             # by name; they must be adopted. Unlisted gr
     max-lag-millis: 10000           # a replica is not promoted automatically if it is further behind than this time,
     max-lag-transactions: 0         # or than this many transactions (Redis: bytes)
   search:
+    members:                        # if set, unlisted members get the default priority, 100
+      search-3: {promotion-priority: 0}    # 1 is promoted first, 9999 last, 0 never
     traffic-classes:                # if set, the complete list of the group's traffic classes; {} for none
       reports: {follow: replicas}   # primary | replicas
       marketing: {pin: [search-3], fallback: replicas}    # none | replicas | any

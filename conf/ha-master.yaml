@@ -23,6 +23,8 @@ audit-file: /var/lib/ha-arbiter/master/audit.jsonl
 # adoption: manual                  # a new group is only observed until 'hactl adopt'; automatic: it is adopted without a command
 durability: lossless                # lossless | bounded | available; for newly adopted groups ('hactl group set' changes existing ones)
 # on-no-sync-replica: wait          # lossless, with no sync replica left: wait | degrade (writes continue, no automatic failover) | block
+# site-policy: any                  # where the next primary may be: any | prefer-same | same-only (docs/how-to/choose-primary.md)
+# catch-up-timeout-millis: 5000     # how long a failover waits for a preferred replica that is behind
 # sync-replica-timeout-millis: 10000 # how long commits wait for a sync replica before that applies
 # max-lag-millis: 5000              # bounded: a replica is not promoted automatically if it is further behind than this time,
 # max-lag-transactions: 0           # or than this many transactions; 0 for no limit, but one limit is required

@@ -65,10 +65,10 @@ function memberMenu(group, member) {
 }
 
 /** @param {any} group */
-const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writable', 'Version', 'Applied position', '#Lag', `#${group.guarantees.unit || 'Transactions'} behind`, '#To apply', '#Last seen', '#Lease', 'Actions'],
+const members = group => table('Members', ['Member', 'Site', 'Role', 'State', 'Writable', 'Version', '#Promotion priority', 'Applied position', '#Lag', `#${group.guarantees.unit || 'Transactions'} behind`, '#To apply', '#Last seen', '#Lease', 'Actions'],
   group.members.map(member => [
     html`${member.name} ${links({member: member.name, group: group.name, site: member.site})}`, member.site, member.role,
-    html`<span class="state ${healthOf(member)}">${SYMBOLS[healthOf(member)]}${member.state}</span>`, member.state === 'unreachable' ? '?' : member.writes.writable ? 'yes' : 'no', member.version,
+    html`<span class="state ${healthOf(member)}">${SYMBOLS[healthOf(member)]}${member.state}</span>`, member.state === 'unreachable' ? '?' : member.writes.writable ? 'yes' : 'no', member.version, member.promotionPriority || 'never',
     position(member.replication.applied), duration(member.replication.lagMillis),
     member.replication.transactionsBehind ?? '–', member.replication.transactionsToApply ?? '–', member.agent.lastSeenMillisAgo == null ? 'never' : `${duration(member.agent.lastSeenMillisAgo)} ago`,
     member.writes.leaseRemainingMillis > 0 ? duration(member.writes.leaseRemainingMillis) : '–', memberMenu(group, member)]));
@@ -85,10 +85,11 @@ function actions(group) {
 /** @param {any} group */
 function settings({name, settings: {policy, trafficClasses: classes}, guarantees: {unit}}) {
   const subject = {group: name};
-  const values = {durability: policy.durability, lag: String(policy.maxLagMillis || ''), priority: String(policy.priority), drills: policy.drills};
+  const values = {durability: policy.durability, lag: String(policy.maxLagMillis || ''), priority: String(policy.priority), drills: policy.drills, sitePolicy: policy.sitePolicy, catchUp: String(policy.catchUpTimeoutMillis)};
   const limits = [policy.maxLagMillis && duration(policy.maxLagMillis), policy.maxLagTransactions && `${policy.maxLagTransactions} ${unit}`].filter(Boolean).join(' and ');
   return html`<h2>Settings</h2><dl><dt>Durability</dt><dd>${policy.durability}${limits && ` to ${limits}`}</dd><dt>Without a sync replica</dt><dd>${policy.onNoSyncReplica}</dd>
-    <dt>Priority</dt><dd>${policy.priority}</dd><dt>Drills</dt><dd>${policy.drills}</dd></dl>
+    <dt>Priority</dt><dd>${policy.priority}</dd><dt>Drills</dt><dd>${policy.drills}</dd>
+    <dt>Site policy</dt><dd>${policy.sitePolicy}</dd><dt>Catch-up timeout</dt><dd>${duration(policy.catchUpTimeoutMillis)}</dd></dl>
     ${classes?.length ? table('Traffic classes', ['Traffic class', 'Resolves to', 'Actions'], classes.map(item => [item.name, item.pins.join(', ') || item.target, button('remove-traffic-class', {...subject, name: item.name})])) : nothing}
     <p class="actions">${button('set-policy', {...subject, values})}${button('set-traffic-class', subject)}${button('delete-group', subject)}</p>`;
 }

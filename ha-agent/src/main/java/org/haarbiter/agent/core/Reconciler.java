@@ -59,6 +59,9 @@ final class Reconciler {
     /** True if the server has been rebuilt since it was last a primary or replica. */
     private boolean rebuilt;
 
+    /** True if {@link Step.ServeReplicas} has succeeded since the last seal. */
+    private boolean servingReplicas;
+
     /**
      * Creates a reconciler that has issued no step.
      *
@@ -293,7 +296,7 @@ final class Reconciler {
             case OBSERVE -> null;
             // A fenced member is also sealed. Otherwise events from its old source and its own pending commits could
             // make it diverge from the new primary after its position was compared.
-            case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
+            case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());
             case REBUILT -> rebuildStep(server, goal, nowNanos);
             case PRIMARY -> primaryStep(server, fullResponseNanos, goal, nowNanos);
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());
@@ -317,6 +320,10 @@ final class Reconciler {
      */
     private boolean isRebuilt() {
         return rebuilt || capabilities.positionKind().streamed();
+    }
+
+    private @Nullable Step donorStep(Goal goal) {
+        return servingReplicas || goal.targetPosition().isEmpty() ? null : new Step.ServeReplicas(goal.epoch());
     }
 
     static boolean replicatesFromSource(Observation server, Goal goal) {
@@ -455,7 +462,11 @@ final class Reconciler {
                 state = state.afterWritesDisabled();
                 awaitConfirmation(step, nowNanos);
             }
-            case SEAL -> awaitConfirmation(step, nowNanos);
+            case SEAL -> {
+                servingReplicas = false;
+                awaitConfirmation(step, nowNanos);
+            }
+            case SERVE_REPLICAS -> servingReplicas = true;
             case KILL, DISCONNECT_CLIENTS -> {}
         }
     }

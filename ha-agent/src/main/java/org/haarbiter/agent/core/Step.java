@@ -13,6 +13,7 @@ public sealed interface Step {
         DRAIN,
         KILL,
         SEAL,
+        SERVE_REPLICAS,
         PROMOTE,
         FINISH_PROMOTION,
         FOLLOW,
@@ -56,6 +57,14 @@ public sealed interface Step {
         @Override
         public Kind kind() {
             return Kind.SEAL;
+        }
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#serveReplicas}. */
+    record ServeReplicas(long epoch) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.SERVE_REPLICAS;
         }
     }
 

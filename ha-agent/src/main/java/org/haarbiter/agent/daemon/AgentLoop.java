@@ -487,6 +487,7 @@ public final class AgentLoop implements AutoCloseable {
             case DRAIN -> "drain writes";
             case KILL -> "kill the server";
             case SEAL -> "seal replication";
+            case SERVE_REPLICAS -> "let other replicas catch up";
             case PROMOTE -> "promote with " + ((Step.Promote) step).request().requiredAcks() + " required acks";
             case FINISH_PROMOTION -> "finish the promotion";
             case FOLLOW -> "replicate from " + ((Step.Follow) step).request().source();
@@ -501,7 +502,7 @@ public final class AgentLoop implements AutoCloseable {
         return switch (step.kind()) {
             case FENCE -> fenceExecutor;
             case REBUILD -> rebuildExecutor;
-            case DRAIN, KILL, SEAL, PROMOTE, FINISH_PROMOTION, FOLLOW, DISCONNECT_CLIENTS, SET_REQUIRED_ACKS ->
+            case DRAIN, KILL, SEAL, SERVE_REPLICAS, PROMOTE, FINISH_PROMOTION, FOLLOW, DISCONNECT_CLIENTS, SET_REQUIRED_ACKS ->
                 commandExecutor;
         };
     }
@@ -530,6 +531,7 @@ public final class AgentLoop implements AutoCloseable {
             case SEAL -> {
                 return engine.seal(timeout);
             }
+            case SERVE_REPLICAS -> engine.serveReplicas(timeout);
             case PROMOTE ->
                 engine.promote(
                         ((Step.Promote) step).request(),

@@ -109,6 +109,12 @@ public interface Engine extends AutoCloseable {
     Observation seal(Duration timeout) throws EngineException;
 
     /**
+     * Lets other members replicate from this sealed server, until it is next sealed, promoted or repointed. It stays
+     * read-only and keeps its position. Does nothing for a server that accepts replicas anyway.
+     */
+    default void serveReplicas(Duration timeout) throws EngineException {}
+
+    /**
      * Applies everything up to {@code request.targetPosition()}, then enables writes.
      *
      * @param leaseValid checked immediately before writes are enabled; if false, they stay disabled and this method

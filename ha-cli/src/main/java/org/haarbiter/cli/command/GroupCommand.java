@@ -86,7 +86,7 @@ final class GroupCommand extends ParentCommand {
 
     @Command(
             name = "set",
-            description = "Changes a group's durability, priority or drill policy. Omitted options are left"
+            description = "Changes a group's durability, priority, drill or promotion policy. Omitted options are left"
                     + " unchanged. The arbiter reconfigures the servers to match.")
     static final class Set extends MutatingCommand {
         @Parameters(paramLabel = "GROUP", description = "The group's name.")
@@ -102,7 +102,8 @@ final class GroupCommand extends ParentCommand {
                 throw new CliException(
                         ExitCode.USAGE,
                         "nothing to change: give --durability, --max-lag-millis, --max-lag-transactions,"
-                                + " --on-no-sync-replica, --priority or --drills");
+                                + " --on-no-sync-replica, --priority, --drills, --site-policy, --promotion-priority"
+ + " or --catch-up-timeout-millis");
             }
             send(client, new AdminCommand.SetPolicy(group, patch, user(), reason()));
             return ExitCode.OK;

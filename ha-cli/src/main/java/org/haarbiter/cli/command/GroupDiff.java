@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.GroupSettings;
@@ -54,7 +55,10 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                 diffField(
                         lines, "on-no-sync-replica", currentPolicy.onNoSyncReplica(), desiredPolicy.onNoSyncReplica()),
                 diffField(lines, "priority", currentPolicy.priority(), desiredPolicy.priority()),
-                diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()));
+                diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()),
+                diffField(lines, "site-policy", currentPolicy.sitePolicy(), desiredPolicy.sitePolicy()),
+                diffField(lines, "catch-up-timeout-millis", currentPolicy.catchUpTimeoutMillis(), desiredPolicy.catchUpTimeoutMillis()),
+                diffPriorities(lines, currentPolicy.promotionPriorities(), desiredPolicy.promotionPriorities()));
         List<TrafficClassSpec> upserted = new ArrayList<>();
         List<String> removed = new ArrayList<>();
         if (desired.trafficClasses() != null) {
@@ -77,6 +81,29 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
             }
         }
         return new GroupDiff(policy, List.copyOf(upserted), List.copyOf(removed), List.copyOf(lines));
+    }
+
+    /** The changed priorities; null if there are none. A member that is missing from the desired ones gets the default. */
+    private static @Nullable SortedMap<String, Long> diffPriorities(
+            List<Line> lines, @Nullable Map<String, Long> current, @Nullable Map<String, Long> desired) {
+        if (desired == null) {
+            return null;
+        }
+        Map<String, Long> before = current == null ? Map.of() : current;
+        TreeSet<String> members = new TreeSet<>(before.keySet());
+        members.addAll(desired.keySet());
+        TreeMap<String, Long> changes = new TreeMap<>();
+        for (String member : members) {
+            Long changed = diffField(
+                    lines,
+                    "promotion-priority of " + member,
+                    before.getOrDefault(member, PolicyPatch.DEFAULT_PROMOTION_PRIORITY),
+                    desired.getOrDefault(member, PolicyPatch.DEFAULT_PROMOTION_PRIORITY));
+            if (changed != null) {
+                changes.put(member, changed);
+            }
+        }
+        return changes.isEmpty() ? null : changes;
     }
 
     private static <T> @Nullable T diffField(

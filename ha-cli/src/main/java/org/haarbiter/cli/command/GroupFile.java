@@ -47,6 +47,12 @@ final class GroupFile {
         KILL
     }
 
+    private enum SitePolicy {
+        ANY,
+        PREFER_SAME,
+        SAME_ONLY
+    }
+
     private enum Follow {
         PRIMARY,
         REPLICAS
@@ -99,6 +105,13 @@ final class GroupFile {
         putIfNotNull(group, "on-no-sync-replica", policy.onNoSyncReplica());
         putIfNotNull(group, "priority", policy.priority());
         putIfNotNull(group, "drills", policy.drills());
+        putIfNotNull(group, "site-policy", policy.sitePolicy());
+        putIfNotNull(group, "catch-up-timeout-millis", policy.catchUpTimeoutMillis());
+        Map<String, Object> members = new LinkedHashMap<>();
+        if (policy.promotionPriorities() != null) {
+            policy.promotionPriorities().forEach((member, priority) -> members.put(member, Map.of("promotion-priority", priority)));
+        }
+        group.put("members", members);
         Map<String, Object> classes = new LinkedHashMap<>();
         for (TrafficClassSpec spec :
                 settings.trafficClasses() == null ? List.<TrafficClassSpec>of() : settings.trafficClasses()) {
@@ -119,7 +132,7 @@ final class GroupFile {
     }
 
     static SortedMap<String, GroupSettings> from(SettingsSection root) {
-        PolicyPatch defaults = policy(root.section("defaults"), PolicyPatch.NONE);
+        PolicyPatch defaults = policy(root.section("defaults"), PolicyPatch.NONE, null);
         TreeMap<String, GroupSettings> groups = new TreeMap<>();
         for (Map.Entry<String, SettingsSection> entry :
                 root.sectionMap("groups", NameSyntax::groupNameError).entrySet()) {
@@ -130,7 +143,7 @@ final class GroupFile {
     }
 
     private static GroupSettings group(SettingsSection section, PolicyPatch defaults) {
-        PolicyPatch policy = policy(section, defaults);
+        PolicyPatch policy = policy(section, defaults, section.has("members") ? priorities(section) : null);
         section.check(
                 !"bounded".equals(policy.durability()) || mayHaveLagLimit(policy),
                 "durability",
@@ -146,7 +159,7 @@ final class GroupFile {
         return millis == null || transactions == null || millis > 0 || transactions > 0;
     }
 
-    private static PolicyPatch policy(SettingsSection section, PolicyPatch defaults) {
+    private static PolicyPatch policy(SettingsSection section, PolicyPatch defaults, @Nullable SortedMap<String, Long> priorities) {
         return new PolicyPatch(
                 section.has("durability")
                         ? kebab(section.oneOf("durability", Durability.class))
@@ -159,7 +172,19 @@ final class GroupFile {
                 section.has("priority")
                         ? Long.valueOf(section.longAt("priority", 1, LOWEST_PRIORITY))
                         : defaults.priority(),
-                section.has("drills") ? kebab(section.oneOf("drills", Drills.class)) : defaults.drills());
+                section.has("drills") ? kebab(section.oneOf("drills", Drills.class)) : defaults.drills(),
+                section.has("site-policy") ? kebab(section.oneOf("site-policy", SitePolicy.class)) : defaults.sitePolicy(),
+                section.has("catch-up-timeout-millis")
+                        ? Long.valueOf(section.longAt("catch-up-timeout-millis", 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS))
+                        : defaults.catchUpTimeoutMillis(),
+                priorities);
+    }
+
+    private static SortedMap<String, Long> priorities(SettingsSection group) {
+        TreeMap<String, Long> priorities = new TreeMap<>();
+        group.sectionMap("members")
+                .forEach((name, member) -> priorities.put(name, member.longAt("promotion-priority", 0, PolicyPatch.MAX_PROMOTION_PRIORITY)));
+        return priorities;
     }
 
     private static @Nullable Long number(SettingsSection section, String key, @Nullable Long defaultValue) {

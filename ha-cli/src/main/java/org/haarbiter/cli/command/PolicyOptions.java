@@ -1,5 +1,7 @@
 package org.haarbiter.cli.command;
 
+import java.util.Map;
+import java.util.TreeMap;
 import org.haarbiter.common.api.PolicyPatch;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -54,7 +56,27 @@ final class PolicyOptions {
             })
     private @Nullable String drills;
 
+    @Option(
+            names = "--site-policy",
+            paramLabel = "POLICY",
+            description = "Where the next primary may be. any: in any site. prefer-same: in the primary's site if possible."
+                    + " same-only: in another site only if an operator names the member or evacuates the site.")
+    private @Nullable String sitePolicy;
+
+    @Option(
+            names = "--promotion-priority",
+            paramLabel = "MEMBER=N",
+            description = "A member's promotion priority, from 1 (first) to 9999, or 0 for never; 100 restores the default. May be repeated.")
+    private @Nullable Map<String, Long> promotionPriorities;
+
+    @Option(
+            names = "--catch-up-timeout-millis",
+            paramLabel = "MILLIS",
+            description = "How long a failover waits for a preferred replica to catch up from the most advanced one; 0 disables the catch-up.")
+    private @Nullable Long catchUpTimeoutMillis;
+
     PolicyPatch toPatch() {
-        return new PolicyPatch(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills);
+        return new PolicyPatch(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, sitePolicy, catchUpTimeoutMillis,
+ promotionPriorities == null ? null : new TreeMap<>(promotionPriorities));
     }
 }

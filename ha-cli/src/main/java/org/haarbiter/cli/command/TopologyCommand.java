@@ -10,6 +10,7 @@ import org.haarbiter.cli.client.AdminClient;
 import org.haarbiter.cli.output.TablePrinter;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
+import org.haarbiter.common.api.PolicyPatch;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
@@ -52,6 +53,13 @@ final class TopologyCommand extends ArbiterCommand {
             addSubtree(view, member, 0, rows, visited);
         }
         out().print(printer.table(List.of("MEMBER", "SITE", "ADDRESS", "ROLE", "STATE", "REPLICATION", "LAG"), rows));
+        List<String> priorities = view.members().stream()
+                .filter(member -> member.promotionPriority() != PolicyPatch.DEFAULT_PROMOTION_PRIORITY)
+                .map(member -> member.name() + "=" + member.promotionPriority())
+                .toList();
+        if (!priorities.isEmpty()) {
+            out().println("Promotion priorities (lowest first, default 100, 0 never): " + String.join(", ", priorities));
+        }
         if (primaryTreeSize > 0 && primaryTreeSize < rows.size()) {
             out().println((rows.size() - primaryTreeSize) + " of " + rows.size()
                     + " are not in the replication tree of the primary, " + view.primary());

@@ -350,6 +350,12 @@ public record ImportedGroup(
         appendSetting(text, "on-no-sync-replica", policy.onNoSyncReplica());
         appendSetting(text, "priority", policy.priority());
         appendSetting(text, "drills", policy.drills());
+        appendSetting(text, "site-policy", policy.sitePolicy());
+        appendSetting(text, "catch-up-timeout-millis", policy.catchUpTimeoutMillis());
+        if (policy.promotionPriorities() != null) {
+            text.append("promotion-priorities:\n");
+            policy.promotionPriorities().forEach((member, priority) -> appendSetting(text, "  " + quoted(member), priority));
+        }
         text.append("# omitted settings default to the section 'redis:' of the masters' settings\n");
         return text.toString();
     }

@@ -8,8 +8,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.haarbiter.common.api.GroupSettings;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -86,6 +88,21 @@ class GroupApplyTest {
         assertThat(settings.at("/trafficClasses/0/pins/0").asText()).isEqualTo("db-3");
         assertThat(hactl("log", "orders").out()).contains("as it was agreed");
         assertThat(hactl("group", "apply", "-f", file, REASON).out()).isEqualTo("2 group(s): 0 changed, 2 unchanged\n");
+    }
+
+    @Test
+    void fileReplacesPromotionPrioritiesAndSurvivesExport() throws IOException {
+        assertThat(hactl("group", "set", "orders", "--promotion-priority", "db-2=10000", REASON).err()).contains("10000 (must be 0 to 9999)");
+        assertThat(hactl("group", "set", "orders", "--site-policy", "near", REASON).err()).contains("any, prefer-same, same-only");
+        hactl("group", "set", "orders", "--promotion-priority", "db-2=10", "--catch-up-timeout-millis", "0", REASON);
+        String file = file("sites.yaml", "groups: {orders: {site-policy: prefer-same, members: {db-3: {promotion-priority: 0}}}}");
+        assertThat(hactl("group", "apply", "-f", file, REASON).out())
+                .contains("site-policy: any -> prefer-same", "of db-2: 10 -> 100", "of db-3: 100 -> 0");
+        assertThat(hactl("topology", "orders").out()).contains("site-policy prefer-same", "catch-up timeout 0 ms", "never): db-3=0");
+        GroupSettings settings = Objects.requireNonNull(GroupFile.read(List.of(Path.of(file))).get("orders"));
+        String exported = file("exported.yaml", GroupFile.toYaml("orders", settings));
+        assertThat(GroupFile.read(List.of(Path.of(exported))).values()).extracting(GroupSettings::policy).containsExactly(settings.policy());
+        assertThat(hactl("group", "apply", "-f", exported, REASON).out()).contains("0 changed");
     }
 
     @Test

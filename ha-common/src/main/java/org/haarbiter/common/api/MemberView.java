@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param name the member
  * @param site the member's site
  * @param address the server's address for clients and replicas
+ * @param promotionPriority the effective promotion priority: lowest first, 100 by default, 0 for never
  * @param version the server's version; empty if unknown
  * @param role {@code primary}, {@code replica}, {@code fenced} (taken out of service by an operator),
  *     {@code out-of-sync} (fenced until its history is known to be contained in the primary's) or {@code none} (not
@@ -27,6 +28,7 @@ public record MemberView(
         String name,
         String site,
         String address,
+        long promotionPriority,
         String version,
         String role,
         String state,

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param role the desired role
  * @param source the replication source of a {@link TargetRole#REPLICA}; otherwise null
  * @param targetPosition the position that a {@link TargetRole#PRIMARY} must apply before it enables writes; empty for
- *     none. For a {@link TargetRole#REPLICA}, it means that a switchover is waiting for this replica to catch up. For
+ *     none. For a {@link TargetRole#REPLICA}, it means that a switch is waiting for this replica to catch up. For
+ *     {@link TargetRole#SEALED}, it means that other replicas fetch this position from the member. For
  *     {@link TargetRole#REBUILT}, it is a position that the cloned data must contain and that cannot be reached
  *     otherwise
  * @param leaseMillis how long a primary may stay writable after it sent the acknowledged heartbeat; 0 for other roles

@@ -238,7 +238,10 @@ final class GroupViewBuilder {
                         policy.maxLagTransactions(),
                         Views.label(policy.onNoSyncReplica()),
                         (long) policy.priority(),
-                        Views.label(policy.drills())),
+                        Views.label(policy.drills()),
+ policy.promotion().sitePolicy().label(),
+ policy.promotion().catchUpTimeoutMillis(),
+ policy.promotion().priorities()),
                 classes);
     }
 

@@ -10,6 +10,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.CandidateRanking;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +52,7 @@ final class MemberViewBuilder {
                 member,
                 recorded == null ? report.site() : recorded.site(),
                 (recorded == null ? report.address() : recorded.address()).toString(),
+                CandidateRanking.priority(snapshot, member),
                 report.version(),
                 role,
                 fresh
@@ -106,6 +108,7 @@ final class MemberViewBuilder {
                 recorded != null
                         ? recorded.address().toString()
                         : unconnected != null ? unconnected.address().toString() : "",
+                CandidateRanking.priority(snapshot, member),
                 "",
                 role,
                 unconnected != null ? Views.label(unconnected.state()) : "unreachable",

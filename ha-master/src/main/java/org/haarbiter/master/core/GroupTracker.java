@@ -398,6 +398,12 @@ final class GroupTracker {
         if (epoch == group.epoch() && group.phase().equals(phase)) {
             return false;
         }
+        if (epoch == group.epoch() && phase instanceof Phase.Sealing && group.phase() instanceof Phase.Sealing) {
+            // A catch-up has its own timeout, but belongs to the same failover.
+            phase = group.phase();
+            phaseSinceNanos = nowNanos;
+            return false;
+        }
         boolean wasSwitchover = phase instanceof Phase.Preparing || phase instanceof Phase.Draining;
         if (wasSwitchover
                 && previous != null

@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.haarbiter.common.api.DnsView;
+import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
@@ -44,6 +45,7 @@ import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
@@ -483,10 +485,14 @@ public record MasterSettings(
                 "durability",
                 asynchronous.durability().name().toLowerCase(Locale.ROOT),
                 String.valueOf(problem));
+        PromotionPolicy promotion = new PromotionPolicy(
+                root.oneOf("site-policy", PromotionPolicy.DEFAULT.sitePolicy()),
+                root.longAt("catch-up-timeout-millis", PromotionPolicy.DEFAULT.catchUpTimeoutMillis(), 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS),
+                PromotionPolicy.DEFAULT.priorities());
         return new DefaultPolicies(
-                defaults,
-                problem == null ? asynchronous : fallback,
-                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS),
+                defaults.withPromotion(promotion),
+                (problem == null ? asynchronous : fallback).withPromotion(promotion),
+                policy(root.section("elasticsearch"), timing, Policy.LOSSLESS).withPromotion(promotion),
                 root.oneOf("adoption", AdoptionMode.MANUAL));
     }
 

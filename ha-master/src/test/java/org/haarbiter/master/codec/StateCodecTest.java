@@ -36,10 +36,13 @@ import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.OperatorOverrides;
+import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
+import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.ServingMembers;
+import org.haarbiter.master.core.state.SitePolicy;
 import org.haarbiter.master.core.state.StaticRecords;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.haarbiter.master.core.state.TrafficClass;
@@ -123,7 +126,7 @@ class StateCodecTest {
                 new PolicyEntries.PolicyChanged(
                         "g",
                         1,
-                        new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, 5, DrillPolicy.KILL),
+                        new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, 5, DrillPolicy.KILL, new PromotionPolicy(SitePolicy.SAME_ONLY, 7, new TreeMap<>(Map.of("b", 10L)))),
                         "me",
                         "",
                         5),
@@ -249,7 +252,8 @@ class StateCodecTest {
                         details,
                         12),
                 new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
-                new SwitchEntries.CandidateSelected(
+                new SwitchEntries.CatchUpStarted("g", 3, new Phase.CatchUp("c", "", new TreeSet<>(List.of("b")), "proof"), "b", "behind", 12),
+ new SwitchEntries.CandidateSelected(
                         "g",
                         3,
                         "b",

@@ -224,6 +224,7 @@ final class MasterScenario {
                 submit(
                         requireLeader(line),
                         new AdminCommand.Unfence(GROUP, line.argument(0, "member"), "ann", "it has a new disk"));
+            case "prefer" -> submit(requireLeader(line), promotionCommand(line));
             case "drills" -> {
                 line.requireAtMost(1);
                 DrillPolicy drills = line.oneOf(DrillPolicy.class, line.argument(0, "drill policy"), "drill policy");
@@ -237,7 +238,7 @@ final class MasterScenario {
                                         null,
                                         null,
                                         null,
-                                        drills.name().toLowerCase(Locale.ROOT)),
+                                        drills.name().toLowerCase(Locale.ROOT), null, null, null),
                                 "ann",
                                 "failover testing"));
             }
@@ -622,7 +623,7 @@ final class MasterScenario {
                                 null,
                                 null,
                                 null,
-                                null),
+                                null, null, null, null),
                         "ann",
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
@@ -665,9 +666,25 @@ final class MasterScenario {
         return new AdminCommand.RegisterGroup(
                 GROUP,
                 new GroupRegistration("mysql", "mysql_gtid", members),
-                new PolicyPatch(durability, null, null, null, null, null),
+                new PolicyPatch(durability, null, null, null, null, null, null, null, null),
                 "ann",
                 "migration");
+    }
+
+    private static AdminCommand promotionCommand(ScenarioLine line) {
+        TreeMap<String, Long> priorities = new TreeMap<>();
+        String sitePolicy = null;
+        Long timeout = null;
+        for (String token : line.arguments()) {
+            String[] pair = line.pair(token);
+            switch (pair[0]) {
+                case "site" -> sitePolicy = pair[1];
+                case "timeout" -> timeout = (long) line.millis(pair[1], "timeout");
+                default -> priorities.put(pair[0], (long) line.number(pair[1], "priority"));
+            }
+        }
+        PolicyPatch patch = new PolicyPatch(null, null, null, null, null, null, sitePolicy, timeout, priorities);
+        return new AdminCommand.SetPolicy(GROUP, patch, "ann", "latency");
     }
 
     /** NAME, and pause, resume, or an {@link Evacuation.Action}. */

@@ -556,6 +556,8 @@ final class SimAgent extends SimProcess {
                     deadline,
                     running::isActive,
                     problem -> onApplied(running, promote, problem)));
+        } else if (step instanceof Step.ServeReplicas) {
+            running.sendStatement(() -> server.serveReplicas(running::finish));
         } else if (step instanceof Step.FinishPromotion) {
             running.sendStatement(() -> server.finishPromotion(running::finish));
         } else if (step instanceof Step.DisconnectClients) {

@@ -127,6 +127,9 @@ final class SimServer extends SimProcess {
      */
     private boolean master;
 
+    /** For Redis: true if the sealed server is attached to its agent's idle source, and so accepts replicas. */
+    private boolean servesReplicas;
+
     /** For Redis: true if the server's data belongs to its source's history. */
     private boolean synced;
 
@@ -585,6 +588,7 @@ final class SimServer extends SimProcess {
     // ---- replication: replica side
 
     private void disconnectReceiver() {
+        servesReplicas = false;
         BinlogDump current = dump;
         attempt++;
         if (current != null) {
@@ -623,7 +627,7 @@ final class SimServer extends SimProcess {
                 || replica.attempt != replicaAttempt) {
             return;
         }
-        if (offline || (isRedis() && !master && (dump == null || dump.resyncing))) {
+        if (offline || (isRedis() && !master && !servesReplicas && (dump == null || dump.resyncing))) {
             return;
         }
         BinlogDump connection = new BinlogDump(replica);
@@ -1040,6 +1044,11 @@ final class SimServer extends SimProcess {
         source = null;
         receiverEnabled = false;
         disconnectReceiver();
+    }
+
+    void serveReplicas(Callback callback) {
+        servesReplicas = true;
+        callback.complete(null);
     }
 
     void seal(Callback callback) {

@@ -2,6 +2,7 @@ package org.haarbiter.sim;
 
 import java.util.List;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.api.AdminCommand;
@@ -17,6 +18,8 @@ import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.PromotionPolicy;
+import org.haarbiter.master.core.state.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
 /** One simulation run from one seed. It injects faults, then heals them all and checks that every group recovers. */
@@ -31,6 +34,8 @@ public final class Simulation {
         RESTORED_MEMBERS(7, 10),
         /** {@link ProbeFaults}. */
         PROBES(8, 10),
+        /** {@link CatchUpFaults}. */
+        CATCH_UP(11, 20),
         /** A primary is cut off from its replicas. */
         ISOLATION(17, 20);
 
@@ -83,7 +88,9 @@ public final class Simulation {
         SeededRandom engineRandom = random.split("engine");
         boolean redis = engineRandom.percent(12);
         Policy randomPolicy = randomPolicy(random);
-        Policy policy = redis ? randomAsyncPolicy(engineRandom) : randomPolicy;
+        // Only CatchUpFaults enables the catch-up, so that changes to it do not affect the other seeds.
+        Policy policy = (redis ? randomAsyncPolicy(engineRandom) : randomPolicy)
+                .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>()));
         boolean lossless = policy.durability() == Durability.LOSSLESS;
         int members = 2 + random.nextInt(4);
         SeededRandom groupsRandom = random.split("mass");
@@ -138,7 +145,8 @@ public final class Simulation {
                     0,
                     random.percent(40) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                     Policy.DEFAULT_PRIORITY,
-                    DrillPolicy.KILL);
+                    DrillPolicy.KILL,
+ PromotionPolicy.DEFAULT);
         }
         return random.percent(50)
                 ? Policy.AVAILABLE
@@ -148,7 +156,8 @@ public final class Simulation {
                         5 + random.nextInt(100),
                         NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
-                        DrillPolicy.KILL);
+                        DrillPolicy.KILL,
+ PromotionPolicy.DEFAULT);
     }
 
     private static Policy randomAsyncPolicy(SeededRandom random) {
@@ -160,7 +169,8 @@ public final class Simulation {
                         0,
                         random.percent(70) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
-                        DrillPolicy.KILL);
+                        DrillPolicy.KILL,
+ PromotionPolicy.DEFAULT);
     }
 
     private static void runPhases(long seed, World world, SeededRandom random, boolean massFailure) {
@@ -182,6 +192,9 @@ public final class Simulation {
         }
         if (ExtraFaults.EXTERNAL_REPLICAS.injectedBy(seed)) {
             new ExternalReplicaFaults(world, faults, random.split("outsider-faults")).start();
+        }
+        if (ExtraFaults.CATCH_UP.injectedBy(seed)) {
+            new CatchUpFaults(world, faults, random.split("catch-up-faults")).start();
         }
         if (massFailure) {
             faults.injectMassFailure(faultsEndNanos);
@@ -319,6 +332,9 @@ public final class Simulation {
                     MasterRestoreFaults.runOperator(world, group, waiting);
                 }
                 if (!waiting && world.isBlockedBy(group, Rule.LOG_OUTDATED)) {
+                    continue;
+                }
+                if (!waiting && CatchUpFaults.overridePolicy(world, group)) {
                     continue;
                 }
                 if (!waiting && committed == null) {

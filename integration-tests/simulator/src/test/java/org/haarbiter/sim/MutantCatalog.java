@@ -37,6 +37,13 @@ final class MutantCatalog {
 
     static final List<Mutant> DEFAULTS = List.of(
             mutant(
+                    ExtraFaults.CATCH_UP,
+                    "a preferred replica is promoted without the transactions of a donor that failed",
+                    LOST_WRITE,
+                    master("rules/FailoverCatchUp"),
+                    ".filter(replica -> hasPosition(snapshot, replica, catchUp))",
+                    ""),
+            mutant(
                     ExtraFaults.RESTORED_MASTERS,
                     "restored masters ignore an agent whose epoch stamp is ahead of the log",
                     InvariantChecker.EPOCH_REUSED,

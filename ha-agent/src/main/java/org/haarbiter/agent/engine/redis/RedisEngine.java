@@ -213,7 +213,14 @@ public final class RedisEngine implements Engine {
     @Override
     public @Nullable Observation seal(Duration timeout) throws EngineException {
         requireComplete("stopping replication");
-        return operations.seal(deadline(timeout));
+        Observation sealed = operations.seal(deadline(timeout));
+        operations.closeIdleSource();
+        return sealed;
+    }
+
+    @Override
+    public void serveReplicas(Duration timeout) throws EngineException {
+        operations.serveReplicas(deadline(timeout));
     }
 
     @Override
@@ -230,12 +237,14 @@ public final class RedisEngine implements Engine {
     @Override
     public void finishPromotion(Duration timeout) throws EngineException {
         operations.finishPromotion(deadline(timeout));
+        operations.closeIdleSource();
     }
 
     @Override
     public void follow(FollowRequest request, Duration timeout) throws EngineException {
         requireComplete("replicating from " + request.source());
         operations.follow(request, beginChange(timeout));
+        operations.closeIdleSource();
     }
 
     @Override
@@ -291,6 +300,7 @@ public final class RedisEngine implements Engine {
     public void close() {
         exitHandler.close();
         housekeeper.close();
+        operations.closeIdleSource();
         for (ReconnectingRedisConnection connection : List.of(commandConnection, slowConnection, fenceConnection)) {
             connection.close();
         }

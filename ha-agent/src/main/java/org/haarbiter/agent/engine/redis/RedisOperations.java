@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
@@ -70,6 +71,8 @@ final class RedisOperations {
     private int reconnects = MAX_RECONNECTS;
 
     private long nextReconnectNanos;
+
+    private volatile @Nullable IdleSource idleSource;
 
     RedisOperations(
             RedisSettings settings,
@@ -345,6 +348,40 @@ final class RedisOperations {
             disconnectAllClients(commandConnection, server);
         }
         return probe.toObservation(server, replies.subList(2, replies.size()));
+    }
+
+    void serveReplicas(long deadline) throws EngineException {
+        String operation = "letting other replicas catch up";
+        RedisProcess server = monitor.requireAlive();
+        try {
+            IdleSource source = idleSource;
+            if (source == null) {
+                source = IdleSource.start();
+                idleSource = source;
+            }
+            String[] attach = replicaOf(source.address());
+            Object tls = commandConnection.run(server, deadline, new String[] {"CONFIG", "GET", "tls-replication"}).get(0);
+            if (tls instanceof List<?> pair && pair.size() == 2 && RedisConnection.text(pair.get(1)).equals("yes")) {
+                // REPLICAOF connects immediately, so only this loopback connection is without TLS.
+                commandConnection.run(server, deadline, new String[] {"CONFIG", "SET", "tls-replication", "no"}, attach,
+                        new String[] {"CONFIG", "SET", "tls-replication", "yes"});
+            } else {
+                commandConnection.run(server, deadline, attach);
+            }
+        } catch (RedisException e) {
+            throw toEngineException(operation, e);
+        } catch (IOException e) {
+            throw new EngineException(operation + ": cannot listen on " + IdleSource.HOST + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Call after the server has left the idle source: another local process could take over its port. */
+    void closeIdleSource() {
+        IdleSource source = idleSource;
+        idleSource = null;
+        if (source != null) {
+            source.close();
+        }
     }
 
     // Switchover.

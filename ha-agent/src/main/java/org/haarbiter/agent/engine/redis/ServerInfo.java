@@ -65,7 +65,7 @@ record ServerInfo(
     /**
      * The server's role.
      *
-     * @param source the replication source; null for a primary, and for a replica of {@link #NO_SOURCE}
+     * @param source the replication source; null for a primary, and for a replica of {@link #NO_SOURCE} or an {@link IdleSource}
      * @param failingOver true if a {@code FAILOVER} command is in progress, which blocks client writes until the target
      *     replica has caught up
      */
@@ -179,7 +179,7 @@ record ServerInfo(
         Fields f = new Fields(values);
         boolean primary = f.text("role").equals("master");
         boolean syncing = f.flag("master_sync_in_progress");
-        HostPort source = primary || f.text("master_host").isEmpty()
+        HostPort source = primary || f.text("master_host").isEmpty() || f.text("master_host").equals(IdleSource.HOST)
                 ? null
                 : new HostPort(f.text("master_host"), (int) f.number("master_port", 0));
         long offset = f.number("master_repl_offset", 0);

@@ -24,6 +24,7 @@ import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.SitePolicy;
 import org.haarbiter.master.core.state.StaticRecords;
 import org.haarbiter.master.core.state.TrafficClass;
 import org.jspecify.annotations.Nullable;
@@ -39,13 +40,26 @@ public final class CommandArguments {
     record PolicyModes(
             @Nullable Durability durability,
             @Nullable NoSyncReplicaPolicy onNoSyncReplica,
-            @Nullable DrillPolicy drills) {}
+            @Nullable DrillPolicy drills,
+            @Nullable SitePolicy sitePolicy) {}
 
     static PolicyModes policyModes(PolicyPatch patch) {
+        checkRange("catchUpTimeoutMillis", patch.catchUpTimeoutMillis(), PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS);
+        if (patch.promotionPriorities() != null) {
+            patch.promotionPriorities().forEach((member, priority) -> {
+                checkName("promotionPriorities", member);
+                checkRange("promotionPriorities: " + member, priority, PolicyPatch.MAX_PROMOTION_PRIORITY);
+            });
+        }
         return new PolicyModes(
                 parseOptionalEnum("durability", patch.durability(), Durability.values()),
                 parseOptionalEnum("onNoSyncReplica", patch.onNoSyncReplica(), NoSyncReplicaPolicy.values()),
-                parseOptionalEnum("drills", patch.drills(), DrillPolicy.values()));
+                parseOptionalEnum("drills", patch.drills(), DrillPolicy.values()),
+                parseOptionalEnum("sitePolicy", patch.sitePolicy(), SitePolicy.values()));
+    }
+
+    private static void checkRange(String field, @Nullable Long value, long max) {
+        check(field, value == null || (value >= 0 && value <= max) ? null : value + " (must be 0 to " + max + ")");
     }
 
     /** Checks the site of a command, which must not name a group as well. */
@@ -260,6 +274,6 @@ public final class CommandArguments {
     }
 
     private static String label(Enum<?> constant) {
-        return constant.name().toLowerCase(Locale.ROOT);
+        return constant instanceof SitePolicy policy ? policy.label() : constant.name().toLowerCase(Locale.ROOT);
     }
 }

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.commands;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.PolicyPatch;
@@ -25,7 +26,9 @@ import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
+import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
+import org.haarbiter.master.core.state.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Validates what all commands have in common, and the commands on a group as a whole. Stateless. */
@@ -144,6 +147,11 @@ public final class CommandValidator {
         if (after == null) {
             return CommandOutcome.rejected(result.problem());
         }
+        for (String member : after.promotion().priorities().keySet()) {
+            if (!group.members().containsKey(member) && !before.promotion().priorities().containsKey(member)) {
+                return SwitchoverInitiator.rejectUnknownMember(group, member);
+            }
+        }
         return after.equals(before)
                 ? CommandOutcome.rejected("group '" + group.name() + "' already has this policy: "
                         + before.describe(group.positionKind()))
@@ -191,8 +199,20 @@ public final class CommandValidator {
                         maxLagTransactions,
                         modes.onNoSyncReplica() == null ? before.onNoSyncReplica() : modes.onNoSyncReplica(),
                         (int) priority,
-                        drills),
+                        drills,
+                        applyPromotionChange(before.promotion(), patch, modes.sitePolicy())),
                 "");
+    }
+
+    private static PromotionPolicy applyPromotionChange(PromotionPolicy before, PolicyPatch patch, @Nullable SitePolicy sitePolicy) {
+        TreeMap<String, Long> priorities = new TreeMap<>(before.priorities());
+        if (patch.promotionPriorities() != null) {
+            priorities.putAll(patch.promotionPriorities());
+        }
+        return new PromotionPolicy(
+                Objects.requireNonNullElse(sitePolicy, before.sitePolicy()),
+                Objects.requireNonNullElse(patch.catchUpTimeoutMillis(), before.catchUpTimeoutMillis()),
+                priorities);
     }
 
     static CommandOutcome register(GroupSnapshot snapshot, AdminCommand.RegisterGroup command) {

@@ -90,7 +90,7 @@ public record SwitchPlan(
         }
         List<Candidate> candidates = new ArrayList<>();
         while (!eligible.isEmpty()) {
-            ReceivedReport best = CandidateRanking.best(snapshot, eligible);
+            ReceivedReport best = CandidateRanking.preferred(snapshot, eligible);
             eligible.remove(best);
             Member member = group.member(best.report().member());
             candidates.add(candidate(snapshot, member, validate(snapshot, switchover, member.name())));

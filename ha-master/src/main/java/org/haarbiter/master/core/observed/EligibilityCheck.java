@@ -6,6 +6,8 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.PromotionPolicy;
+import org.haarbiter.master.core.state.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Finds promotion blockers that do not depend on a member's position. Stateless. */
@@ -31,6 +33,32 @@ public final class EligibilityCheck {
      * none.
      */
     public static @Nullable String ineligibleReason(GroupSnapshot snapshot, Member member) {
+        String reason = ineligibleReasonIgnoringPolicy(snapshot, member);
+        return reason != null ? reason : policyExclusion(snapshot, member);
+    }
+
+    /**
+     * Why the group's promotion policy excludes the member; null if it does not. The current primary may always be
+     * promoted again. An evacuation of its site suspends the site policy.
+     */
+    public static @Nullable String policyExclusion(GroupSnapshot snapshot, Member member) {
+        Group group = snapshot.adopted();
+        PromotionPolicy policy = group.policy().promotion();
+        if (member.name().equals(group.primary())) {
+            return null;
+        }
+        if (policy.forbids(member.name())) {
+            return "its promotion priority is 0";
+        }
+        return policy.sitePolicy() == SitePolicy.SAME_ONLY
+                        && !member.site().equals(group.homeSite())
+                        && !snapshot.isAvoided(group.homeSite())
+                ? "it is outside site '" + group.homeSite() + "', and the site policy is same-only"
+                : null;
+    }
+
+    /** Like {@link #ineligibleReason}, but without the {@link #policyExclusion}. */
+    public static @Nullable String ineligibleReasonIgnoringPolicy(GroupSnapshot snapshot, Member member) {
         String forbidden = forbiddenReason(snapshot, member);
         return forbidden != null
                 ? forbidden

@@ -1,9 +1,11 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.List;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 
 /** Decides whether a member may be a failover candidate, regardless of its position. */
@@ -31,7 +33,20 @@ final class CandidateFilter {
                         ? EligibilityCheck.forbiddenReason(
                                                 snapshot, snapshot.adopted().member(name))
                                         == null
+                                && EligibilityCheck.policyExclusion(snapshot, snapshot.adopted().member(name)) == null
                                 && !StalledPromotion.isStillStalled(snapshot, lastReport, sealing)
                         : sealing.target().equals(name) && EligibilityCheck.unconfirmedAddress(snapshot, name) == null);
+    }
+
+    /** The running members that would be eligible without the group's site policy and promotion priorities. */
+    static List<ReceivedReport> excludedOnlyByPolicy(GroupSnapshot snapshot, List<ReceivedReport> members) {
+        return members.stream()
+                .filter(lastReport -> {
+                    Member member = snapshot.adopted().member(lastReport.report().member());
+                    return EligibilityCheck.policyExclusion(snapshot, member) != null
+                            && snapshot.isInState(ServerState.RUNNING, member.name())
+                            && EligibilityCheck.ineligibleReasonIgnoringPolicy(snapshot, member) == null;
+                })
+                .toList();
     }
 }

@@ -3,10 +3,13 @@ package org.haarbiter.master.core.rules;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.SitePolicy;
 
 /** Ranks eligible candidates. Stateless. */
 public final class CandidateRanking {
@@ -15,11 +18,66 @@ public final class CandidateRanking {
     /**
      * The best of the given eligible members. Members outside evacuated sites come first, then members that are not
      * marked to be promoted last. Next comes the oldest server version, because an older server cannot replicate from a
-     * newer one. Then comes the member that has applied the most, so that it becomes writable soonest. Priority, the
-     * old primary's site and the name break ties, in this order.
+     * newer one. Then comes the member that has applied the most, so that it becomes writable soonest. The site policy, the
+     * promotion priority, the old primary's site and the name break ties, in this order.
      */
     public static ReceivedReport best(GroupSnapshot snapshot, List<ReceivedReport> all) {
-        String site = snapshot.adopted().primaryMember().site();
+        return mostApplied(snapshot, shortlist(snapshot, all));
+    }
+
+    /** Like {@link #best}, but the site policy and the priority outrank the position. The result may have to catch up. */
+    public static ReceivedReport preferred(GroupSnapshot snapshot, List<ReceivedReport> all) {
+        List<ReceivedReport> candidates = shortlist(snapshot, all);
+        Comparator<ReceivedReport> order = byPreference(snapshot);
+        ReceivedReport first = Collections.min(candidates, order);
+        return mostApplied(snapshot, candidates.stream().filter(other -> order.compare(other, first) == 0).toList());
+    }
+
+    /** True if the operator prefers the member to the other one, and nothing more important speaks against it. */
+    static boolean isPreferredTo(GroupSnapshot snapshot, ReceivedReport member, ReceivedReport other) {
+        return byPreference(snapshot).compare(member, other) < 0 && shortlist(snapshot, List.of(member, other)).contains(member);
+    }
+
+    /**
+     * The member's promotion priority, lowest first; 0 for never. The group's policy overrides the value that the agent
+     * reports (Redis's replica-priority), unless that is 0.
+     */
+    public static long priority(GroupSnapshot snapshot, String member) {
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        // LAST_PRIORITY reports a fault, not a preference.
+        long reported = lastReport == null || lastReport.report().priority() == MemberReport.LAST_PRIORITY
+                ? PolicyPatch.DEFAULT_PROMOTION_PRIORITY
+                : lastReport.report().priority();
+        Group group = snapshot.group();
+        return group == null || reported == 0 ? reported : group.policy().promotion().priorities().getOrDefault(member, reported);
+    }
+
+    /** The preferences that apply to the member, as a message suffix; empty if there are none. */
+    static String describePreference(GroupSnapshot snapshot, String member) {
+        Group group = snapshot.adopted();
+        SitePolicy sitePolicy = group.policy().promotion().sitePolicy();
+        long priority = priority(snapshot, member);
+        return (sitePolicy == SitePolicy.ANY
+                        ? ""
+                        : "; " + member + (isRemote(group, member) ? " is outside" : " is in") + " site '"
+                                + group.homeSite() + "' (site policy " + sitePolicy.label() + ")")
+                + (priority == PolicyPatch.DEFAULT_PROMOTION_PRIORITY ? "" : "; " + member + " has promotion priority " + priority);
+    }
+
+    private static boolean isRemote(Group group, String member) {
+        return !group.member(member).site().equals(group.homeSite());
+    }
+
+    private static Comparator<ReceivedReport> byPreference(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        boolean siteMatters = group.policy().promotion().sitePolicy() != SitePolicy.ANY;
+        return Comparator.comparing((ReceivedReport r) -> siteMatters && isRemote(group, r.report().member()))
+                .thenComparing(r -> priority(snapshot, r.report().member()) == 0)
+                .thenComparingLong(r -> priority(snapshot, r.report().member()));
+    }
+
+    /** The members that are best by the criteria that outrank both preference and position. */
+    private static List<ReceivedReport> shortlist(GroupSnapshot snapshot, List<ReceivedReport> all) {
         List<ReceivedReport> notEvacuated = all.stream()
                 .filter(lastReport -> !snapshot.isAvoided(lastReport.report().site()))
                 .toList();
@@ -29,11 +87,13 @@ public final class CandidateRanking {
                         && hasEnoughMemory(snapshot, lastReport)
                         && hasUsableDnsAddress(snapshot, lastReport))
                 .toList();
-        List<ReceivedReport> candidates = withOldestVersion(preferred.isEmpty() ? pool : preferred);
+        return withOldestVersion(preferred.isEmpty() ? pool : preferred);
+    }
+
+    private static ReceivedReport mostApplied(GroupSnapshot snapshot, List<ReceivedReport> candidates) {
+        String site = snapshot.adopted().primaryMember().site();
         ReceivedReport best = candidates.get(0);
-        Comparator<ReceivedReport> byPriority =
-                Comparator.comparingInt(r -> r.report().priority());
-        Comparator<ReceivedReport> order = byPriority
+        Comparator<ReceivedReport> order = byPreference(snapshot)
                 .thenComparing(r -> !r.report().site().equals(site))
                 .thenComparing(r -> r.report().member());
         for (ReceivedReport candidate : candidates) {

@@ -32,23 +32,31 @@ public final class CandidateSelector {
 
     /** The replica to promote in a switchover without a named candidate; null if none is eligible. */
     public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot) {
-        return bestReplica(snapshot, replica -> true);
+        return bestReplica(snapshot, replica -> EligibilityCheck.policyExclusion(snapshot, replica) == null);
     }
 
-    /** The best eligible replica that matches the filter; null if there is none. */
+    /** The best eligible replica that matches the filter, in any site; null if there is none. */
     public static @Nullable ReceivedReport bestReplica(GroupSnapshot snapshot, Predicate<Member> filter) {
         List<ReceivedReport> eligible = new ArrayList<>();
         for (Member replica : snapshot.reachableReplicas()) {
             ReceivedReport lastReport = snapshot.reports().get(replica.name());
             if (lastReport != null
                     && filter.test(replica)
-                    && EligibilityCheck.isElectable(snapshot, replica)
+                    && EligibilityCheck.forbiddenReason(snapshot, replica) == null
+                    && !snapshot.adopted().policy().promotion().forbids(replica.name())
                     && EligibilityCheck.promotionBlocker(snapshot, replica) == null
                     && lastReport.isReplicating()) {
                 eligible.add(lastReport);
             }
         }
-        return eligible.isEmpty() ? null : CandidateRanking.best(snapshot, eligible);
+        if (eligible.isEmpty()) {
+            return null;
+        }
+        // A switchover to a replica with more lag would probably be aborted.
+        ReceivedReport best = CandidateRanking.best(snapshot, eligible);
+        eligible.removeIf(replica -> !CandidateRanking.isPreferredTo(snapshot, replica, best)
+                || replica.report().lagMillis() > snapshot.timeouts().waits().drainTimeoutMillis());
+        return eligible.isEmpty() ? best : CandidateRanking.preferred(snapshot, eligible);
     }
 
     /** {@link Rule#SELECT_FAILOVER_CANDIDATE}. */
@@ -82,12 +90,16 @@ public final class CandidateSelector {
         // group has no writable primary. If data loss was accepted for the target, the switch waits as long as it is
         // running.
         String target = original.target();
+        Phase.CatchUp catchUp = original.catchUp();
+        long targetMillis = catchUp == null
+                ? snapshot.timeouts().waits().drainTimeoutMillis()
+                : group.policy().promotion().catchUpTimeoutMillis();
         boolean targetTimedOut = target != null
                 && !(original.acceptDataLoss() && snapshot.isInState(ServerState.RUNNING, target))
                 && snapshot.phaseNanos()
-                        >= Timeouts.nanos(snapshot.timeouts().waits().drainTimeoutMillis());
-        Phase.Sealing sealing = targetTimedOut ? new Phase.Sealing(original.trigger(), null, false) : original;
-        if (snapshot.timestamps().hookVeto() == null
+                        >= Timeouts.nanos(targetMillis);
+        Phase.Sealing sealing = targetTimedOut ? new Phase.Sealing(original.trigger(), null, false, catchUp) : original;
+        if (catchUp == null && snapshot.timestamps().hookVeto() == null
                 && snapshot.phaseNanos()
                         < Timeouts.nanos(snapshot.timeouts().hooks().failoverMillis())) {
             return new Block(
@@ -102,6 +114,10 @@ public final class CandidateSelector {
             } else if (snapshot.isInState(ServerState.RUNNING, replica.name())) {
                 unsealed.add(replica.name());
             }
+        }
+        Verdict verdict = catchUp == null ? null : FailoverCatchUp.check(snapshot, sealing, catchUp, sealed);
+        if (verdict != null) {
+            return verdict;
         }
         // A write that Redis has confirmed to a waiting client may be on a single replica, which may be busy right now.
         int waitMillis = group.positionKind().resyncsAutomatically()
@@ -193,11 +209,19 @@ public final class CandidateSelector {
         List<ReceivedReport> candidates = selection.candidates();
         ReceivedReport returnedMember = selection.returnedMember();
         String proofGap = LosslessProof.proofGap(snapshot, sealed);
-        List<ReceivedReport> complete = proofGap != null
+        List<ReceivedReport> proved = proofGap != null
                 ? List.of()
-                : candidates.stream()
+                : LosslessProof.mostAdvanced(snapshot, sealed).stream()
                         .filter(c -> c.received().covers(group.parsedMinPosition()))
                         .toList();
+        String proof = guarantee(snapshot, sealing) + ": " + LosslessProof.countComplete(snapshot, sealed) + " of "
+                + group.replicas().size() + " replicas are sealed, commits required " + group.requiredAcks()
+                + " ack(s), and it is the most advanced" + (fenceProof == null ? "" : "; " + fenceProof);
+        Fire catchUp = FailoverCatchUp.start(snapshot, sealing, sealed, proved, proof);
+        if (catchUp != null) {
+            return catchUp;
+        }
+        List<ReceivedReport> complete = proved.stream().filter(candidates::contains).toList();
         if (!complete.isEmpty()) {
             ReceivedReport best = CandidateRanking.best(snapshot, complete);
             return select(
@@ -205,10 +229,7 @@ public final class CandidateSelector {
                     best,
                     best.received(),
                     sealed,
-                    guarantee(snapshot, sealing) + ": " + LosslessProof.countComplete(snapshot, sealed) + " of "
-                            + group.replicas().size() + " replicas are sealed, commits required " + group.requiredAcks()
-                            + " ack(s), and it is the most advanced"
-                            + (fenceProof == null ? "" : "; " + fenceProof));
+                    proof);
         }
         if (returnedMember != null) {
             return select(snapshot, returnedMember, returnedMember.received(), sealed, RETURNED_PROOF);
@@ -234,6 +255,10 @@ public final class CandidateSelector {
                                     : " can exist only on "
                                             + group.primaryTerm().unmanagedAcks()),
                     Map.of(CandidateSelected.COMPARED_MEMBERS, "all"));
+        }
+        Block excluded = blockedByPolicy(snapshot, sealing, proved);
+        if (excluded != null) {
+            return excluded;
         }
         return new Block(
                 "cannot prove that no write is lost: " + (proofGap != null ? proofGap : noCandidateReason(sealed))
@@ -274,6 +299,18 @@ public final class CandidateSelector {
                 selection.requiresOtherPrimary() ? null : FullRestartRecovery.check(snapshot, sealing, sealed);
         if (recovery != null) {
             return recovery;
+        }
+        List<ReceivedReport> proved = provedByPosition(snapshot, sealing, sealed);
+        String basis = sealing.acceptDataLoss()
+                ? "data loss accepted by an operator; "
+                : group.durability() == Durability.LOSSLESS
+                        ? "lossless: it becomes writable once it has applied its stream to the end; "
+                        : "most advanced replica, which may be missing the last writes; ";
+        Fire catchUp = proved.isEmpty()
+                ? null
+                : FailoverCatchUp.start(snapshot, sealing, sealed, proved, basis + fenceProof + describeLoss(snapshot, proved.get(0)));
+        if (catchUp != null) {
+            return catchUp;
         }
         if (!sealing.acceptDataLoss()) {
             candidates = candidates.stream()
@@ -323,7 +360,9 @@ public final class CandidateSelector {
             candidates = withinLagLimit;
         }
         if (candidates.isEmpty()) {
-            return withoutCandidate(snapshot, selection);
+            Verdict verdict = withoutCandidate(snapshot, selection);
+            Block excluded = blockedByPolicy(snapshot, sealing, proved);
+            return verdict instanceof Block && excluded != null ? excluded : verdict;
         }
         ReceivedReport best = CandidateRanking.best(snapshot, candidates);
         return select(
@@ -331,13 +370,32 @@ public final class CandidateSelector {
                 best,
                 targetPosition(best, sealing),
                 sealed,
-                (sealing.acceptDataLoss()
-                                ? "data loss accepted by an operator; "
-                                : group.durability() == Durability.LOSSLESS
-                                        ? "lossless: it becomes writable once it has applied its stream to the end; "
-                                        : "most advanced replica, which may be missing the last writes; ")
+                basis
                         + fenceProof
                         + describeLoss(snapshot, best));
+    }
+
+    /** The most advanced replicas that pass the data checks of {@link #selectByPositions}, whether eligible or not. */
+    private static List<ReceivedReport> provedByPosition(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed) {
+        Group group = snapshot.adopted();
+        return LosslessProof.mostAdvanced(snapshot, sealed).stream()
+                .filter(replica -> sealing.acceptDataLoss()
+                        || (!LosslessProof.isUnconfirmedAfterLoss(snapshot, replica)
+                                && (replica.report().historyComplete() || !LosslessProof.unsealedMayBeAhead(group, sealed))
+                                && (group.durability() != Durability.BOUNDED || snapshot.lagLimitViolation(replica) == null)))
+                .toList();
+    }
+
+    /** Blocks if only the promotion policy prevents the selection of one of these members; otherwise null. */
+    static @Nullable Block blockedByPolicy(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> members) {
+        List<ReceivedReport> excluded = CandidateFilter.excludedOnlyByPolicy(snapshot, members);
+        if (excluded.isEmpty() || sealing.target() != null) {
+            return null;
+        }
+        Member best = snapshot.adopted().member(CandidateRanking.best(snapshot, excluded).report().member());
+        return new Block(
+                best.name() + " has the newest data, but " + EligibilityCheck.policyExclusion(snapshot, best),
+                Remedy.overridePolicy(snapshot, excluded));
     }
 
     /** No replica can be promoted: selects the old primary if it has returned. */
@@ -484,6 +542,10 @@ public final class CandidateSelector {
                     .filter(r -> targetPosition.covers(group.committedPart(r.received())))
                     .forEach(r -> compatible.add(r.report().member()));
         }
+        if (group.phase() instanceof Phase.Sealing sealing && sealing.catchUp() != null) {
+            FailoverCatchUp.updateCompatible(group, sealing.catchUp(), targetPosition, compatible);
+        }
+        String reason = proof + CandidateRanking.describePreference(snapshot, candidate.report().member());
         TreeMap<String, String> evidence = new TreeMap<>(snapshot.evidence());
         evidence.putAll(snapshot.timestamps().switchDurations());
         evidence.putAll(proofEvidence);
@@ -496,9 +558,9 @@ public final class CandidateSelector {
                         candidate.report().serverId(),
                         targetPosition.toString(),
                         compatible,
-                        proof,
+                        reason,
                         evidence,
                         snapshot.timestampMillis()),
-                candidate.report().member() + " is selected: " + proof);
+                candidate.report().member() + " is selected: " + reason);
     }
 }

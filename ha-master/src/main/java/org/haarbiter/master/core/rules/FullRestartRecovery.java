@@ -10,6 +10,7 @@ import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Block;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +34,7 @@ final class FullRestartRecovery {
                 || oldPrimary == null
                 || oldPrimary.report().historyComplete()
                 || sealed.stream()
-                        .anyMatch(replica -> isElectable(snapshot, replica) && keptRunning(snapshot, replica))) {
+                        .anyMatch(replica -> supersedes(snapshot, replica, oldPrimary))) {
             return null;
         }
         boolean allSealed = sealed.size() == group.replicas().size();
@@ -89,7 +90,7 @@ final class FullRestartRecovery {
             if (!eligible.isEmpty()) {
                 ReceivedReport best = CandidateRanking.best(snapshot, withLeastLoss(snapshot, eligible));
                 if (!CandidateFilter.isEligible(snapshot, best, sealing)) {
-                    return null;
+                    return CandidateSelector.blockedByPolicy(snapshot, sealing, List.of(best));
                 }
                 List<ReceivedReport> newest = withLeastLoss(snapshot, nonEmpty);
                 if (newest.stream().noneMatch(eligible::contains)) {
@@ -260,9 +261,18 @@ final class FullRestartRecovery {
                 .orElse(null);
     }
 
+    /** True if the replica's data must be used instead of the restarted primary's. */
+    private static boolean supersedes(GroupSnapshot snapshot, ReceivedReport replica, ReceivedReport oldPrimary) {
+        return isElectable(snapshot, replica)
+                && keptRunning(snapshot, replica)
+                && (oldPrimary.report().eligibility().lostMillis() != 0
+                        || CandidateFilter.excludedOnlyByPolicy(snapshot, List.of(replica)).isEmpty());
+    }
+
+    /** Ignores the promotion policy, which must not cause newer data to be overwritten. */
     private static boolean isElectable(GroupSnapshot snapshot, ReceivedReport replica) {
-        return EligibilityCheck.isElectable(
-                snapshot, snapshot.adopted().member(replica.report().member()));
+        Member member = snapshot.adopted().member(replica.report().member());
+        return EligibilityCheck.ineligibleReasonIgnoringPolicy(snapshot, member) == null;
     }
 
     /** True if the candidate has everything that it ever acknowledged, and is within the policy's lag limits. */

@@ -154,13 +154,19 @@ public final class GoalPlanner {
         if (member.status() == MembershipStatus.OUT_OF_SYNC) {
             return fencedGoal(term, group, "it is out of sync until it is verified to have no errant transactions");
         }
+        Phase.CatchUp catchUp = group.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
+        Member catchUpSource = catchUp == null ? null : FailoverCatchUp.source(group, catchUp, lastReport, reports, timeouts);
+        if (catchUp != null && catchUpSource != null) {
+            return new Goal(term, group.epoch(), TargetRole.REPLICA, catchUpSource.address(), catchUp.position(), 0, 0, false, "",
+                    PeerList.NONE, "it is catching up from " + catchUp.donor());
+        }
         return group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)
                 ? new Goal(
                         term,
                         group.epoch(),
                         TargetRole.SEALED,
                         null,
-                        "",
+                        catchUp != null && catchUp.donor().equals(member.name()) ? catchUp.position() : "",
                         0,
                         0,
                         false,

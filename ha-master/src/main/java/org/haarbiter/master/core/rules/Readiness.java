@@ -140,19 +140,35 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
                             : Problem.critical(
                                     ProblemCode.TOO_FEW_REPLICAS, prefix + "are reachable.", "Bring replicas up."));
         }
+        List<ReceivedReport> excluded = noCandidateReason == null ? List.of() : excludedByPolicy(snapshot);
         if (noCandidateReason != null) {
             blockers.add(Problem.critical(
                     ProblemCode.NO_ELIGIBLE_CANDIDATE,
                     Problem.withPeriod("No replica could take over: " + noCandidateReason),
-                    "Make at least one replica eligible."));
+                    excluded.isEmpty()
+                            ? "Make at least one replica eligible."
+                            : "Make at least one replica eligible, or change the site policy or the promotion priorities with 'hactl group set'."));
         }
         Remedy remedy = blockers.isEmpty()
                 ? Remedy.NONE
                 : blockers.get(0).code() == ProblemCode.TOO_FEW_REPLICAS
                                 || (unmanaged != null && SwitchoverInitiator.isPrimaryHealthy(snapshot, group))
                         ? Remedy.of(blockers.get(0))
-                        : Remedy.manualRecovery(snapshot);
+                        : Remedy.overridePolicy(snapshot, blockers.size() == 1 ? excluded : List.of());
         return new Readiness(candidates, reachable - required, blockers, remedy);
+    }
+
+    /** The replicas that could take over if an operator named them, but that the promotion policy excludes. */
+    private static List<ReceivedReport> excludedByPolicy(GroupSnapshot snapshot) {
+        List<ReceivedReport> replicas = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            ReceivedReport lastReport = snapshot.reportOf(replica.name());
+            if (lastReport != null
+                    && (snapshot.adopted().durability() != Durability.BOUNDED || snapshot.lagLimitViolation(lastReport) == null)) {
+                replicas.add(lastReport);
+            }
+        }
+        return CandidateFilter.excludedOnlyByPolicy(snapshot, replicas);
     }
 
     /** Why a replica is not eligible, including its name; null if it is. */

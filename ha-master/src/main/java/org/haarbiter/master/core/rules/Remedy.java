@@ -79,6 +79,17 @@ public record Remedy(String text, String command) {
         return mayReturn ? promote.precededBy("Bring " + lastWriter + " back.") : promote;
     }
 
+    /**
+     * The remedy that promotes one of these members, whose positions satisfy the group's durability, although the
+     * promotion policy excludes it. {@link #manualRecovery} if there is no such member.
+     */
+    static Remedy overridePolicy(GroupSnapshot snapshot, List<ReceivedReport> members) {
+        List<ReceivedReport> excluded = CandidateFilter.excludedOnlyByPolicy(snapshot, members);
+        return excluded.isEmpty()
+                ? manualRecovery(snapshot)
+                : run("To override the promotion policy", "promote " + snapshot.name() + " " + CandidateRanking.best(snapshot, excluded).report().member());
+    }
+
     /** The remedy for a member whose agent reports a new address. */
     public static Remedy confirmAddress(GroupSnapshot snapshot, String member) {
         return run("If " + member + " has really moved", "member confirm-address " + snapshot.confirmScope(member));

@@ -38,7 +38,7 @@ public enum Rule {
             "A switchover is aborted if the primary cannot be drained or the candidate does not catch up in time.",
             DrainRules::checkAbort),
     SELECT_FAILOVER_CANDIDATE(
-            "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost.",
+            "In a failover, the candidate is selected once it is proved that the old primary cannot write and no data is lost. A preferred replica that is behind first catches up from the most advanced one.",
             CandidateSelector::check),
     DNS_PUBLISHED(
             "The DNS part of a switch is complete when every authoritative server shows the new epoch.",

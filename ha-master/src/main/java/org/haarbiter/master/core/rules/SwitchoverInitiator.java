@@ -168,6 +168,7 @@ public final class SwitchoverInitiator {
             String addressProblem = EligibilityCheck.unconfirmedAddress(snapshot, replica.name());
             String reason =
                     addressProblem != null ? addressProblem : EligibilityCheck.promotionBlocker(snapshot, replica);
+            reason = reason != null ? reason : EligibilityCheck.policyExclusion(snapshot, replica);
             if (reason != null) {
                 reasons.add(replica.name() + ": " + reason);
             }

@@ -182,6 +182,11 @@ public record Group(
         return member(primaryTerm.primary());
     }
 
+    /** The site to which the {@link SitePolicy} refers. A candidate that never became writable does not change it. */
+    public String homeSite() {
+        return members.getOrDefault(history.writerHistory().lastWritable(), primaryMember()).site();
+    }
+
     /** A member that is known to exist; throws {@link IllegalArgumentException} otherwise. */
     public Member member(String memberName) {
         Member member = members.get(memberName);
@@ -302,7 +307,7 @@ public record Group(
     public SortedSet<String> desiredPeers() {
         TreeSet<String> peers = new TreeSet<>();
         for (Member replica : replicas()) {
-            if (replica.electable() && !maintenance.downtimes().containsKey(replica.name())) {
+            if (replica.electable() && !policy.promotion().forbids(replica.name()) && !maintenance.downtimes().containsKey(replica.name())) {
                 peers.add(replica.name());
             }
         }
@@ -415,6 +420,7 @@ public record Group(
         remaining.remove(name);
         return with(builder -> {
             builder.members = remaining;
+            builder.policy = policy.withPromotion(policy.promotion().without(name));
             builder.downtimes = downtimesWithout(name);
             builder.serving = dns.serving().without(name);
             builder.overrides = maintenance.overrides().withFenced(name, null);

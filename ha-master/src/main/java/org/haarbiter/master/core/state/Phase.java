@@ -1,5 +1,8 @@
 package org.haarbiter.master.core.state;
 
+import java.util.Collections;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** The switch phase of a group. Each phase is committed to the log before agents are told to act on it. */
@@ -51,11 +54,29 @@ public sealed interface Phase {
      * @param trigger the cause of the switch
      * @param target the only member that may be selected; null for the best candidate
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
+     * @param catchUp the catch-up of preferred replicas; null unless one has started
      */
-    record Sealing(Trigger trigger, @Nullable String target, boolean acceptDataLoss) implements Phase {
+    record Sealing(Trigger trigger, @Nullable String target, boolean acceptDataLoss, @Nullable CatchUp catchUp) implements Phase {
         @Override
         public Kind kind() {
             return Kind.SEALING;
+        }
+    }
+
+    /**
+     * Preferred replicas fetch their missing transactions from a sealed replica, while no member is writable.
+     *
+     * @param donor the most advanced replica
+     * @param position the donor's final position
+     * @param replicas the members that may have replicated from a donor at this epoch
+     * @param proof why a member with that position may be promoted. It is logged because the replicas are unsealed
+     *     meanwhile, so it could not be repeated if one of them failed
+     */
+    record CatchUp(String donor, String position, SortedSet<String> replicas, String proof) {
+
+        /** Copies the replicas. */
+        public CatchUp {
+            replicas = Collections.unmodifiableSortedSet(new TreeSet<>(replicas));
         }
     }
 

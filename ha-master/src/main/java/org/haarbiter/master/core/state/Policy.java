@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  *     with {@link Durability#BOUNDED}: whether writes are rejected when no replica is attached
  * @param priority the order in which queued groups switch, from 1 (first) to 9 (last)
  * @param drills the drills that the group allows
+ * @param promotion which member should take over
  */
 public record Policy(
         Durability durability,
@@ -23,7 +24,8 @@ public record Policy(
         long maxLagTransactions,
         NoSyncReplicaPolicy onNoSyncReplica,
         int priority,
-        DrillPolicy drills) {
+        DrillPolicy drills,
+        PromotionPolicy promotion) {
 
     /** The priority of a group that has none configured. */
     public static final int DEFAULT_PRIORITY = 5;
@@ -38,14 +40,14 @@ public record Policy(
     public static final Policy AVAILABLE =
             new Policy(Durability.AVAILABLE, 0, 0, NoSyncReplicaPolicy.WAIT, DEFAULT_PRIORITY);
 
-    /** Creates a policy that allows no drills. */
+    /** Creates a policy that allows no drills and prefers no member. */
     public Policy(
             Durability durability,
             long maxLagMillis,
             long maxLagTransactions,
             NoSyncReplicaPolicy onNoSyncReplica,
             int priority) {
-        this(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, DrillPolicy.NONE);
+        this(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, DrillPolicy.NONE, PromotionPolicy.DEFAULT);
     }
 
     /** The reason why these values are not a valid policy; null if they are valid. */
@@ -74,14 +76,20 @@ public record Policy(
 
     /** A copy of this policy with another time limit for a candidate's lag. */
     public Policy withMaxLagMillis(long millis) {
-        return new Policy(durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills);
+        return new Policy(durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion);
+    }
+
+    /** A copy of this policy with another promotion policy. */
+    public Policy withPromotion(PromotionPolicy newPromotion) {
+        return new Policy(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, newPromotion);
     }
 
     /** The durability with its limits, as text for operators. */
     public String describe(PositionKind kind) {
         return describeDurability(kind)
                 + (priority == DEFAULT_PRIORITY ? "" : ", priority " + priority)
-                + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT));
+                + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT))
+                + promotion.describe();
     }
 
     private String describeDurability(PositionKind kind) {

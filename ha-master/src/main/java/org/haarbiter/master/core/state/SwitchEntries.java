@@ -239,7 +239,7 @@ public final class SwitchEntries {
             }
             Phase phase = switchover
                     ? new Phase.Draining(Objects.requireNonNull(target), repointedReplica)
-                    : new Phase.Sealing(trigger, target, acceptDataLoss);
+                    : new Phase.Sealing(trigger, target, acceptDataLoss, null);
             TreeMap<String, String> details = new TreeMap<>(evidence);
             details.put("from", current.primary());
             details.put("trigger", trigger.name());
@@ -296,6 +296,29 @@ public final class SwitchEntries {
                     ? current.phase() instanceof Phase.Preparing preparing && preparing.drill()
                     : current.phase() instanceof Phase.Drilling && trigger != Trigger.MANUAL;
             return new WriteOutage(switchover, drill, detection, timestampMillis);
+        }
+    }
+
+    /**
+     * Preferred replicas start to catch up from the most advanced one.
+     *
+     * @param target the member that an operator named, unless it has timed out; otherwise null
+     */
+    @LogEntry.Kind("catch-up-started")
+    public record CatchUpStarted(
+            String group, long epoch, Phase.CatchUp catchUp, @Nullable String target, String reason, long timestampMillis)
+            implements AtEpoch {
+
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Sealing sealing)) {
+                return state;
+            }
+            boolean acceptDataLoss = sealing.acceptDataLoss() && Objects.equals(target, sealing.target());
+            return state.with(
+                    current.withPhase(new Phase.Sealing(sealing.trigger(), target, acceptDataLoss, catchUp)),
+                    event(index, this, epoch, "catch-up-started", "arbiter", reason, details("target_position", catchUp.position())));
         }
     }
 

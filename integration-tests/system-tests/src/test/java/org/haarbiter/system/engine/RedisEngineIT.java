@@ -578,6 +578,25 @@ class RedisEngineIT extends RedisContract {
     }
 
     @Test
+    void donorWithTlsReplicationAttachesToIdleSourceAndStaysSealed() throws Exception {
+        Files.createDirectories(workDir.resolve("tls"));
+        RedisServer server = startTlsServer(new TestCa(workDir.resolve("tls"), "redis"));
+        server.configSet("tls-replication", "yes");
+        server.enableWritesManually();
+        EngineNode<RedisServer> node = newNode(
+                server, new RedisEngine(settings(server, server.address(), TestAccount.AGENT.password(), server.socket(), null)));
+        nodes.add(node);
+        node.awaitState(ServerState.RUNNING);
+        node.engine.seal(EngineNode.TIMEOUT);
+        node.engine.serveReplicas(EngineNode.TIMEOUT);
+        try (Jedis root = server.connect(TestAccount.ROOT)) {
+            node.await("the link is up", obs -> root.info("replication").contains("master_link_status:up"));
+            assertThat(root.configGet("tls-replication")).containsValue("yes");
+        }
+        assertThat(node.probe()).matches(obs -> !obs.receiving() && !obs.writable() && obs.source() == null);
+    }
+
+    @Test
     void agentConnectsOverTls() throws Exception {
         Files.createDirectories(workDir.resolve("tls"));
         TestCa ca = new TestCa(workDir.resolve("tls"), "redis");
