@@ -19,11 +19,13 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.tls.TlsConnectivityCheck;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsDirectory;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -121,7 +123,8 @@ final class PreflightCheck {
             }
             results.add(new Result("certificates", problems));
         }
-        for (HostPort master : settings.masters()) {
+        TlsDirectory directory = settings.tls() == null ? null : settings.tls().directory();
+        for (HostPort master : (directory == null ? Roster.EMPTY : directory.roster()).agentAddresses(settings.masters())) {
             results.add(checkMaster(master, tls, settings.identity()));
         }
         return results;

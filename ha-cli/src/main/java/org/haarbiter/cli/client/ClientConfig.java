@@ -1,5 +1,6 @@
 package org.haarbiter.cli.client;
 
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -58,10 +59,11 @@ public record ClientConfig(
      * masters are configured.
      */
     public static SortedMap<String, ClientConfig> resolve(Options options, CliEnvironment context) throws CliException {
-        SortedMap<String, ClientConfig> fileConfigs = readFile(context);
         String envValue = context.environment().get("HA_MASTERS");
+        boolean mastersGiven = options.masters() != null || (envValue != null && !envValue.isBlank());
+        SortedMap<String, ClientConfig> fileConfigs = readFile(context, mastersGiven);
         ClientConfig defaults = Objects.requireNonNull(fileConfigs.get(UNNAMED));
-        if (options.masters() != null || (envValue != null && !envValue.isBlank())) {
+        if (mastersGiven) {
             List<HostPort> masters = options.masters() != null
                     ? parse("--masters", options.masters())
                     : parse("HA_MASTERS", Objects.requireNonNull(envValue));
@@ -109,12 +111,16 @@ public record ClientConfig(
         return envValue != null && !envValue.isBlank() ? Path.of(envValue) : fileValue;
     }
 
-    private static SortedMap<String, ClientConfig> readFile(CliEnvironment context) throws CliException {
+    private static SortedMap<String, ClientConfig> readFile(CliEnvironment context, boolean mastersGiven) throws CliException {
         for (Path file : context.settingsFiles()) {
             if (Files.exists(file)) {
                 try {
                     return SettingsReader.file(file).read(ClientConfig::from);
                 } catch (SettingsException e) {
+                    if (mastersGiven && e.getCause() instanceof AccessDeniedException) {
+                        // On a master's host the settings name root's credentials. Other users bring their own.
+                        break;
+                    }
                     throw new CliException(ExitCode.USAGE, String.valueOf(e.getMessage()));
                 }
             }

@@ -15,7 +15,7 @@ import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.SSLSocket;
 import org.haarbiter.common.model.HostPort;
@@ -74,6 +74,7 @@ public record JoinTransport(
         while (true) {
             List<HostPort> targets = new ArrayList<>(masters);
             List<String> failures = new ArrayList<>();
+            int untrusted = 0;
             for (int i = 0; i < Math.min(targets.size(), MAX_ADDRESSES); i++) {
                 try {
                     Result result = send(targets.get(i), route, body);
@@ -89,10 +90,11 @@ public record JoinTransport(
                         targets.add(HostPort.parse(leader));
                     }
                 } catch (IOException | IllegalArgumentException e) {
+                    untrusted += e instanceof SSLPeerUnverifiedException ? 1 : 0;
                     failures.add(targets.get(i) + ": " + TextSanitizer.sanitize(String.valueOf(e.getMessage())));
                 }
             }
-            if (System.nanoTime() - deadlineNanos >= 0) {
+            if (untrusted == targets.size() || System.nanoTime() - deadlineNanos >= 0) {
                 throw new JoinException("no master has served the request on its join port ("
                         + (failures.isEmpty() ? "none is known" : String.join("; ", failures)) + ")");
             }
@@ -116,7 +118,7 @@ public record JoinTransport(
             socket.startHandshake();
             String error = verifier.apply(socket.getSession());
             if (error != null) {
-                throw new SSLException(error);
+                throw new SSLPeerUnverifiedException(error);
             }
             String localAddress = NetUtil.toAddressString(plain.getLocalAddress());
             OutputStream out = socket.getOutputStream();

@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.settings.SettingsException;
+import org.jspecify.annotations.Nullable;
 
 /** The TLS files that {@code init} or {@code join} has created, and that the process itself keeps current. */
 public record TlsDirectory(Path path) {
@@ -56,9 +57,9 @@ public record TlsDirectory(Path path) {
         return path.resolve("hactl.key");
     }
 
-    /** The settings that use these files, with the default identity rules. */
-    public TlsSettings settings() {
-        return new TlsSettings(certificate(), key(), ca(), true, IdentityRules.DEFAULTS, null, this);
+    /** The settings that use these files, with the default identity rules; see {@link TlsSettings#readForArbiter}. */
+    public TlsSettings settings(@Nullable String cluster, @Nullable Path revokedSerialsFile) {
+        return new TlsSettings(certificate(), key(), ca(), true, IdentityRules.DEFAULTS.withCluster(cluster), revokedSerialsFile, this);
     }
 
     /**

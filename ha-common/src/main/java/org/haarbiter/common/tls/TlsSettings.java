@@ -53,9 +53,7 @@ public record TlsSettings(
         if (!section.has("directory")) {
             return readFiles(section, IdentityRules.read(section).withCluster(cluster), revoked);
         }
-        TlsDirectory files = new TlsDirectory(section.path("directory"));
-        return new TlsSettings(
-                files.certificate(), files.key(), files.ca(), true, IdentityRules.DEFAULTS.withCluster(cluster), revoked, files);
+        return new TlsDirectory(section.path("directory")).settings(cluster, revoked);
     }
 
     private static TlsSettings readFiles(

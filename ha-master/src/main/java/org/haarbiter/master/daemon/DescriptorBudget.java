@@ -32,9 +32,9 @@ final class DescriptorBudget {
      *
      * @param limit the maximum number of open files of the process
      */
-    DescriptorBudget(int limit, ConnectionLimits agents, @Nullable ConnectionLimits sentinel) {
+    DescriptorBudget(int limit, ConnectionLimits agents, @Nullable ConnectionLimits sentinel, boolean joinPort) {
         this.limit = limit;
-        int remaining = sharedDescriptors(limit) - 2 * smallPortConnections();
+        int remaining = sharedDescriptors(limit) - (joinPort ? 3 : 2) * smallPortConnections();
         restrict(agents, sentinel == null ? remaining : remaining / 3 * 2);
         if (sentinel != null) {
             restrict(sentinel, remaining - agents.maxConnections());

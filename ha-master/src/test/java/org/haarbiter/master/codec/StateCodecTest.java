@@ -16,6 +16,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.position.PositionKind;
@@ -27,6 +28,8 @@ import org.haarbiter.master.core.state.DrillPolicy;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.core.state.Enrollments;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.LogEntry;
@@ -313,6 +316,14 @@ class StateCodecTest {
         entries.add(new TransitionEntries.TransitionAdvanced("r", 1, entries.size(), Transition.Stage.DETACHING,
                 new Transition.Assignment(Action.RESTART, 2, "boot/1/2", names, "restarting a"), true, 18));
         entries.add(new TransitionEntries.GroupReleased("r", 1, "me", 18));
+        MasterAddresses master = MasterAddresses.parse("m:1", "m:2", "m:3", "", "", "m:4");
+        entries.add(new EnrollmentEntries.TokenCreated(new Enrollments.Token("t", "00", "", List.of(), 99, "me"), "growth", 19));
+        entries.add(new EnrollmentEntries.CertificateIssued(
+                new Enrollments.Holder("", "m", List.of("key"), master.hosts(), 99, master), "t", "10.0.0.1", 19));
+        entries.add(new EnrollmentEntries.TokenRevoked("t", "me", "done", 19));
+        entries.add(new EnrollmentEntries.RosterChanged(List.of(master.raft()), 19));
+        entries.add(new EnrollmentEntries.RosterChanged(List.of(), 19));
+        entries.add(new EnrollmentEntries.CertificateRevoked("key", "master m", "me", "lost", 19));
         return entries;
     }
 

@@ -16,7 +16,7 @@ class DescriptorBudgetTest {
     @ParameterizedTest
     @ValueSource(ints = {512, 1_024, 4_096})
     void lowLimitKeepsReserveAndIsReported(int limit) {
-        DescriptorBudget budget = new DescriptorBudget(limit, agents, sentinel);
+        DescriptorBudget budget = new DescriptorBudget(limit, agents, sentinel, false);
 
         assertThat(agents.maxConnections() + sentinel.maxConnections() + 2 * budget.smallPortConnections())
                 .isLessThanOrEqualTo(limit - DescriptorBudget.RESERVED);
@@ -26,14 +26,14 @@ class DescriptorBudgetTest {
 
     @Test
     void systemdUnitLimitRestrictsNoPort() {
-        assertThat(new DescriptorBudget(65_536, agents, sentinel).problem()).isNull();
+        assertThat(new DescriptorBudget(65_536, agents, sentinel, false).problem()).isNull();
         assertThat(agents.maxConnections()).isEqualTo(16_000);
         assertThat(sentinel.maxConnections()).isEqualTo(20_000);
     }
 
     @Test
     void reportsModerateLimitWhenPortIsNearlyFull() {
-        DescriptorBudget budget = new DescriptorBudget(10_000, agents, sentinel);
+        DescriptorBudget budget = new DescriptorBudget(10_000, agents, sentinel, false);
         assertThat(budget.problem()).isNull();
 
         for (int i = 1; i < sentinel.maxConnections(); i++) {

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.position.PositionKind;
@@ -23,6 +24,8 @@ import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
+import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.core.state.Enrollments;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
@@ -364,5 +367,26 @@ class ZoneBuilderTest {
                 .build(state);
         assertThat(incremental.names()).isEqualTo(fromScratch.names());
         assertThat(incremental.serial()).isEqualTo(fromScratch.serial());
+    }
+
+    @Test
+    void nameServerNamedMastersFollowsTheRoster() {
+        ZoneBuilder joined = new ZoneBuilder(
+                "db.test.",
+                new TreeMap<>(Map.of("masters", List.of("10.9.0.1"))),
+                new GroupRecordPlanner("{group}-rw", "{group}-ro", 1),
+                new TreeMap<>());
+        List<HostPort> members = new ArrayList<>();
+        for (String host : List.of("10.9.0.2", "10.9.0.3")) {
+            MasterAddresses master = MasterAddresses.parse(host + ":1", host + ":2", host + ":3", "", "", "");
+            members.add(master.raft());
+            commit(new EnrollmentEntries.CertificateIssued(
+                    new Enrollments.Holder("", host, List.of(host), master.hosts(), 0, master), "", host, 1));
+        }
+        long serial = joined.build(state).serial();
+        assertThat(commit(new EnrollmentEntries.RosterChanged(members, 1)).names()).doesNotContainKey("masters");
+        ZoneContents contents = joined.build(state);
+        assertThat(resolve(contents, "masters", "")).containsExactly("10.9.0.2", "10.9.0.3");
+        assertThat(contents.serial()).isGreaterThan(serial);
     }
 }

@@ -140,6 +140,14 @@ class LayersTest {
             .resideInAnyPackage("com.alipay..");
 
     @ArchTest
+    static final ArchRule BOUNCY_CASTLE_IS_CONFINED_TO_PKI_PACKAGE = noClasses()
+            .that()
+            .resideOutsideOfPackage("org.haarbiter.master.pki..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAnyPackage("org.bouncycastle..");
+
+    @ArchTest
     static final ArchRule CORES_DO_NOT_DEPEND_ON_CONCRETE_ENGINES = noClasses()
             .that()
             .resideInAnyPackage("org.haarbiter.agent.core..", "org.haarbiter.master..", "org.haarbiter.common.model..")

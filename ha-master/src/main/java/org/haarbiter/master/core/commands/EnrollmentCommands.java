@@ -65,10 +65,10 @@ final class EnrollmentCommands {
         Enrollments.Holder holder = enrollments.holder(Objects.requireNonNullElse(command.group(), ""), command.member());
         if (holder == null || enrollments.isRevoked(holder)) {
             return CommandOutcome.rejected("'" + command.member() + "' has no valid certificate from the masters (see hactl"
-                    + " certificate list; revoke other certificates in tls.revoked-serials-file)");
+                    + " certificate list); revoke other certificates in tls.revoked-serials-file");
         }
         if (holder.group().isEmpty() && enrollments.roster().masters().containsKey(holder.name())) {
-            return CommandOutcome.rejected(holder.label() + " is a voter (first run hactl master remove)");
+            return CommandOutcome.rejected(holder.label() + " is a voter (first run 'hactl master remove " + holder.name() + " --reason ...')");
         }
         List<String> dependents = enrollments.holders().values().stream()
                 .filter(other -> other.keyIds().indexOf(holder.keyId()) > 0 && !enrollments.isRevoked(other))

@@ -50,6 +50,9 @@ class CommandTableTest {
             if (Arrays.asList("pause", "resume").contains(entry.getKey())) {
                 request.remove("site");
             }
+            if (entry.getKey().equals("create-token")) {
+                request.put("id", "0".repeat(8)).put("hash", "0".repeat(64)).put("durationMillis", 1_000);
+            }
             AdminCommand command = AdminCommandBinder.read(request);
             assertThat(command).isInstanceOf(entry.getValue());
             if (!(command instanceof AdminCommand.MasterScoped) && !(command instanceof AdminCommand.RepairDns)) {

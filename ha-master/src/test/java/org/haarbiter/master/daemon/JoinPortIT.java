@@ -1,0 +1,290 @@
+package org.haarbiter.master.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.haarbiter.master.daemon.InitializedMaster.NETWORK;
+import static org.haarbiter.master.daemon.InitializedMaster.TIMEOUT;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Objects;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.http.HttpListener;
+import org.haarbiter.common.join.AgentEnrollment;
+import org.haarbiter.common.join.CertificateRenewer;
+import org.haarbiter.common.join.JoinClient;
+import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.join.JoinProof;
+import org.haarbiter.common.join.JoinRoute;
+import org.haarbiter.common.join.JoinToken;
+import org.haarbiter.common.join.JoinTransport;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Roster;
+import org.haarbiter.common.polling.Eventually;
+import org.haarbiter.common.protocol.FormatVersion;
+import org.haarbiter.common.protocol.JoinRequest;
+import org.haarbiter.common.tls.CertificateNames;
+import org.haarbiter.common.tls.IdentityRules;
+import org.haarbiter.common.tls.Pem;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsDirectory;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.master.codec.StateCodec;
+import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.EnrollmentEntries;
+import org.haarbiter.master.core.state.Enrollments;
+import org.haarbiter.master.pki.EnrollmentService;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Attacks on the join port of a real master, and the renewal and revocation of agents' certificates. */
+@Tag("servers")
+class JoinPortIT {
+    private static final AtomicInteger HOSTS = new AtomicInteger(100);
+    private static @Nullable InitializedMaster shared;
+
+    private final InitializedMaster master = Objects.requireNonNull(shared);
+    private final String host = NETWORK + HOSTS.incrementAndGet();
+    private final String group = "g" + HOSTS.get();
+    private final JoinToken token = master.token(group);
+
+    @TempDir
+    Path directory = Path.of("");
+
+    @BeforeAll
+    static void start(@TempDir Path home) throws Exception {
+        shared = InitializedMaster.start(home, 1, "init");
+    }
+
+    @AfterAll
+    static void stop() {
+        Objects.requireNonNull(shared).close();
+    }
+
+    @Test
+    void groupsHaveTheirOwnSecretsAndTheLogHasNone() throws Exception {
+        AgentEnrollment first = enroll(token, "a", "a");
+        assertThat(first.masters()).containsExactly(new HostPort(NETWORK + 1, 7201));
+        assertThat(first.timingSection()).isEqualTo("{profile: normal}");
+        assertThat(first.groupSecret())
+                .hasSize(32)
+                .isEqualTo(enroll(token, "b", "b").groupSecret())
+                .isNotEqualTo(enroll(master.token(group + "x"), "a", "c").groupSecret());
+        assertThat(new String(new StateCodec().state(master.node.loop().state()), StandardCharsets.UTF_8))
+                .contains("certificate-issued", "token " + token.id())
+                .doesNotContain(token.secret(), first.groupSecret(), Files.readString(master.ca.secretFile()));
+    }
+
+    @Test
+    void guessedExpiredAndRevokedTokensAreRejected() {
+        JoinToken guessed = new JoinToken(token.id(), "0".repeat(32), token.pin());
+        JoinToken revoked = master.token(group);
+        master.execute(new AdminCommand.RevokeToken(revoked.id(), "alice", "leaked"));
+        JoinToken expired = JoinToken.generate(token.pin());
+        master.node.loop()
+                .commit(now -> new EnrollmentEntries.TokenCreated(
+                        new Enrollments.Token(expired.id(), expired.hash(), group, List.of(), now, "alice"), "test", now))
+                .join();
+        for (JoinToken invalid : List.of(guessed, revoked, expired)) {
+            assertThatThrownBy(() -> enroll(invalid, "a", "a"))
+                    .hasMessageContaining("unknown, expired or revoked")
+                    .hasMessageNotContaining(invalid.secret());
+        }
+        assertThat(directory).isEmptyDirectory();
+    }
+
+    @Test
+    void tokenIsNotSentToAnImpostor() throws Exception {
+        assertThatThrownBy(() -> enroll(new JoinToken(token.id(), token.secret(), "0".repeat(40)), "a", "a"))
+                .hasMessageContaining("not the one that the token pins");
+
+        // A stolen agent key has a certificate from the pinned CA.
+        enroll(token, "a", "a");
+        List<String> paths = new CopyOnWriteArrayList<>();
+        ByteString genuine = send(anonymous(), JoinRoute.CA, JoinRequest.newBuilder()).body().toByteString();
+        try (HttpListener impostor = new HttpListener("impostor", new InetSocketAddress(host, 0), tls("a"), 1, request -> {
+            paths.add(request.uri().getPath());
+            return new HttpListener.Reply(200, "application/x-protobuf", genuine, new TreeMap<>());
+        })) {
+            assertThatThrownBy(() -> JoinClient.connect(new HostPort(host, impostor.port()), token))
+                    .hasMessageContaining("must name a master");
+        }
+        assertThat(paths).containsExactly(JoinRoute.CA.path());
+    }
+
+    @Test
+    void groupTokenAndAgentKeyGiveNoAccessToMasterRoutes() throws Exception {
+        enroll(token, "a", "a");
+        JoinRequest.Builder request = signed("m9").setAddresses(EnrollmentService.toMessage(master.node.settings().self()));
+        for (JoinRoute route : List.of(JoinRoute.ENROLL_MASTER, JoinRoute.REGISTER, JoinRoute.RENEW_INTERMEDIATE)) {
+            assertThat(send(JoinTransport.of(tls("a")), route, request).status()).as("%s", route).isEqualTo(403);
+        }
+        assertThat(send(anonymous(), JoinRoute.RENEW_AGENT, request).status()).isEqualTo(403);
+        assertThat(send(anonymous(), JoinRoute.TOKEN, request).body().getSettings()).isEmpty();
+    }
+
+    @Test
+    void certificateNamesOnlyTheRequestersHostAndGroup() throws Exception {
+        for (String foreign : List.of(master.join.host(), "localhost", "*.example", "ha-arbiter://c/master/m1")) {
+            assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("a").addHosts(foreign)).body().getError())
+                    .contains(foreign);
+        }
+        assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("../other/a")).status()).isEqualTo(400);
+
+        JoinClient.connect(master.join, master.token(group, "nat.example"))
+                .enrollAgent("victim.example", List.of(host, "nat.example"), directory.resolve("a"));
+        CertificateNames names = tls("a").ownNames();
+        assertThat(List.of(host, "nat.example")).allMatch(names::matchesHost);
+        assertThat(names.matchesHost("victim.example")).isFalse();
+    }
+
+    @Test
+    void nameAndKeyCannotBeTakenOver() throws Exception {
+        enroll(token, "a", "a");
+        enroll(token, "a", "a");
+        assertThatThrownBy(() -> enroll(token, "a", "thief")).hasMessageContaining("already joined with another key");
+        assertThatThrownBy(() -> enroll(token, "b", "a")).hasMessageContaining("this key belongs to agent");
+        ByteString foreignKey =
+                ByteString.copyFrom(Pem.readCertificates(master.ca.files().certificate()).get(0).getPublicKey().getEncoded());
+        assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("b").setPublicKey(foreignKey)).body().getError())
+                .contains("signature does not match");
+    }
+
+    @Test
+    void concurrentRequestsForOneNameEnrollOneKey() {
+        ClusterState state = master.node.loop().state();
+        for (String key : List.of("first", "second")) {
+            Enrollments.Holder holder = new Enrollments.Holder(group, "a", List.of(key), List.of(host), 0, null);
+            state = new EnrollmentEntries.CertificateIssued(holder, token.id(), host, 0).applyTo(state, 1_000);
+        }
+        assertThat(state.enrollments().holdersOf(group)).extracting(Enrollments.Holder::keyId).containsExactly("first");
+    }
+
+    @Test
+    void revocationCoversRenewalsAndFreesTheName() throws Exception {
+        enroll(token, "a", "a");
+        X509Certificate aged = age("a");
+        TlsContext tls = tls("a");
+        try (CertificateRenewer renewer = new CertificateRenewer(tls, files("a"))) {
+            renewer.start();
+            Eventually.await("a renewal", TIMEOUT).until(() -> tls.expiresAt().isAfter(aged.getNotAfter().toInstant()));
+        }
+        List<X509Certificate> renewed = Pem.readCertificates(files("a").certificate());
+        assertThat(tls.ownNames()).isEqualTo(CertificateNames.of(aged));
+
+        Path serials = Files.writeString(directory.resolve("serials"), aged.getSerialNumber().toString(16));
+        TlsDirectory own = master.ca.files();
+        TlsContext withFile =
+                TlsContext.load(new TlsSettings(own.certificate(), own.key(), own.ca(), true, IdentityRules.DEFAULTS, serials));
+        assertThat(withFile.validationError(renewed)).contains("is revoked");
+
+        master.execute(new AdminCommand.RevokeCertificate(group, "a", false, "alice", "stolen"));
+        age("a");
+        try (CertificateRenewer renewer = new CertificateRenewer(tls, files("a"))) {
+            renewer.start();
+            Eventually.await("a reported failure", TIMEOUT).until(() -> renewer.problem() != null);
+            assertThat(renewer.problem()).asString().contains("revoked");
+        }
+        assertThatThrownBy(() -> enroll(token, "a", "a")).hasMessageContaining("this key is revoked");
+
+        enroll(token, "a", "replacement");
+        // Masters that were restored from an older backup do not know of the revocation.
+        files("replacement").update(Roster.parse("version," + Long.MAX_VALUE));
+        assertThat(tls("replacement").validationError(renewed)).contains("was revoked");
+    }
+
+    @Test
+    void mutatedRequestsCauseNoInternalError() throws Exception {
+        long seed = Long.getLong("fuzz.seed", System.nanoTime());
+        Random random = new Random(seed);
+        byte[] valid = signed("a").setFormatVersion(FormatVersion.CURRENT).build().toByteArray();
+        JoinTransport transport = anonymous();
+        assertThat(transport.send(master.join, JoinRoute.ENROLL_AGENT, valid).status()).isEqualTo(200);
+        for (int i = 0; i < 80; i++) {
+            byte[] input = Arrays.copyOf(valid, i % 8 == 0 ? 1 + random.nextInt(2 * valid.length) : valid.length);
+            input[random.nextInt(input.length)] ^= (byte) (0x80 | random.nextInt(0x80));
+            assertThat(transport.send(master.join, JoinRoute.ENROLL_AGENT, input).status())
+                    .as("-Dfuzz.seed=%d, input %s", seed, HexFormat.of().formatHex(input))
+                    .isLessThan(500);
+        }
+        assertThat(master.node.loop().state().enrollments().holdersOf(group)).hasSize(1);
+    }
+
+    @Test
+    void floodFromOneHostDoesNotBlockOtherGroups() throws Exception {
+        JoinTransport transport = anonymous();
+        JoinRequest.Builder request = signed("a");
+        int status = 200;
+        for (int i = 0; i < 1_000 && status == 200; i++) {
+            status = send(transport, JoinRoute.TOKEN, request).status();
+        }
+        assertThat(status).isEqualTo(429);
+
+        List<Socket> idle = new ArrayList<>();
+        try {
+            for (int i = 0; i < 200; i++) {
+                idle.add(new Socket(master.join.host(), master.join.port(), InetAddress.getByName(NETWORK + 99), 0));
+            }
+            request.setToken(master.token(group + "x").text());
+            assertThat(send(transport, JoinRoute.TOKEN, request).status()).isEqualTo(200);
+            assertThat(Objects.requireNonNull(master.node.joinServer()).limits().connections()).isLessThan(16);
+        } finally {
+            for (Socket socket : idle) {
+                socket.close();
+            }
+        }
+    }
+
+    private AgentEnrollment enroll(JoinToken with, String member, String folder) throws JoinException {
+        return JoinClient.connect(master.join, with).enrollAgent(member, List.of(host), directory.resolve(folder));
+    }
+
+    /** Replaces the member's certificate with one that is due for renewal. */
+    private X509Certificate age(String member) throws Exception {
+        TlsDirectory files = files(member);
+        List<X509Certificate> chain =
+                master.daysAgo(125).issueAgent(group, member, List.of(host), files.keyPair(files.key()).getPublic());
+        files.write(files.certificate(), Pem.encode(chain));
+        return chain.get(0);
+    }
+
+    private TlsDirectory files(String folder) {
+        return new TlsDirectory(directory.resolve(folder));
+    }
+
+    private TlsContext tls(String folder) {
+        return TlsContext.load(files(folder).settings(null, null));
+    }
+
+    private JoinRequest.Builder signed(String name) throws IOException {
+        return JoinProof.sign(
+                JoinRequest.newBuilder().setToken(token.text()).setName(name).addHosts(host), files("").keyPair(files("").key()));
+    }
+
+    private JoinTransport anonymous() throws IOException {
+        return new JoinTransport(TlsContext.trustingContext(master.ca.files().ca()), session -> null, InetAddress.getByName(host));
+    }
+
+    private JoinTransport.Result send(JoinTransport transport, JoinRoute route, JoinRequest.Builder request) throws IOException {
+        return transport.send(master.join, route, request.setFormatVersion(FormatVersion.CURRENT).build().toByteArray());
+    }
+}

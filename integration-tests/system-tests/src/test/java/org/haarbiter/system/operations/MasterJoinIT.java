@@ -1,0 +1,211 @@
+package org.haarbiter.system.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.daemon.AgentNode;
+import org.haarbiter.agent.daemon.WatchdogReporter;
+import org.haarbiter.agent.engine.memory.MemoryEngine;
+import org.haarbiter.agent.engine.memory.MemoryFleet;
+import org.haarbiter.agent.engine.memory.MemoryServer;
+import org.haarbiter.common.join.AgentEnrollment;
+import org.haarbiter.common.join.JoinClient;
+import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.join.JoinToken;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsReader;
+import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.tls.TlsDirectory;
+import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Host;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+
+/** One master grows to three, and loses the first. Masters and hactl are processes; real agents manage in-memory servers. */
+@Tag("servers")
+class MasterJoinIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final String NETWORK = "127.46." + Integer.getInteger("fork", 1) + ".";
+
+    private final MemoryFleet fleet = new MemoryFleet();
+    private final TreeMap<Integer, ChildProcess> masters = new TreeMap<>();
+    private final TreeMap<Integer, MemoryServer> servers = new TreeMap<>();
+    private final TreeMap<Integer, AgentEnrollment> enrollments = new TreeMap<>();
+    private final TreeMap<Integer, AgentNode> agents = new TreeMap<>();
+
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    Path directory = Path.of("");
+
+    @AfterEach
+    void stop() throws IOException {
+        agents.values().forEach(AgentNode::close);
+        for (ChildProcess master : masters.values()) {
+            master.close();
+        }
+    }
+
+    @Test
+    void clusterGrowsAndOutlivesItsFirstMaster() throws Exception {
+        String agentLine = setUp(1, "init --group orders --timing wan");
+        Files.writeString(directory.resolve("m1/ha-master.yaml"), "adoption: automatic\n", StandardOpenOption.APPEND);
+        startMaster(1);
+        for (int member = 21; member <= 23; member++) {
+            enroll(member, 1, agentLine);
+            startAgent(member);
+        }
+        awaitWrite(21);
+
+        String masterToken = token(hactl("token create --master")).text();
+        for (int number = 2; number <= 3; number++) {
+            setUp(number, "join " + NETWORK + (number - 1) + ":7501 --token " + masterToken);
+            startMaster(number);
+        }
+        awaitConnections(3);
+        assertThat(directory.resolve("m2/tls/root.key")).doesNotExist();
+        assertThat(run("hactl", "certificate revoke --master m1 --yes --reason test").err()).contains("is a voter");
+
+        Objects.requireNonNull(masters.get(1)).kill9();
+        // Its settings name only the dead master, and so did those of hactl.
+        Objects.requireNonNull(agents.remove(23)).close();
+        startAgent(23);
+        awaitConnections(2);
+        Polling.await("a new leader", TIMEOUT).until(() -> run("hactl", "master list").exitCode() == 0);
+        awaitWrite(21);
+        Objects.requireNonNull(servers.get(21)).kill();
+        awaitWrite(22, 23);
+
+        // Without the root key, agents and masters still join.
+        enroll(24, 3, hactl("token create orders"));
+        assertThat(enrollments.values().stream().map(AgentEnrollment::groupSecret).distinct()).hasSize(1);
+        hactl("master remove m1 --yes --reason lost");
+        setUp(4, "join " + NETWORK + "2:7501 --token " + masterToken);
+        startMaster(4);
+        awaitConnections(3);
+        hactl("token revoke " + masterToken + " --reason done");
+        assertThat(hactl("token list")).contains("agents of orders").doesNotContain("masters");
+
+        // The agents replace the certificates that m1 issued, so that revoking it locks none of them out.
+        Polling.await("renewals", TIMEOUT)
+                .untilAsserted(() -> assertThat(hactl("certificate list")).doesNotContainPattern("orders .* m1 "));
+        hactl("certificate revoke orders db21 --yes --reason stolen");
+        hactl("certificate revoke --master m1 --yes --reason lost");
+        Polling.await("m1's hactl to be locked out", TIMEOUT).until(() -> run("hactl", "master list").exitCode() != 0);
+        try (AgentNode revoked = Objects.requireNonNull(agents.remove(21))) {
+            Polling.await("the revoked agent to be disconnected", TIMEOUT).until(() -> revoked.mastersConnected() == 0);
+        }
+        awaitConnections(3);
+        awaitWrite(22, 23);
+        assertThat(new TlsDirectory(directory.resolve("db22/tls")).roster().revokedKeys()).hasSize(2);
+        for (int number : masters.keySet()) {
+            assertThat(Files.readString(directory.resolve("m" + number + ".log"))
+                            + Files.readString(directory.resolve("m" + number + "/audit.jsonl")))
+                    .contains("token-created")
+                    .doesNotContain(
+                            token(agentLine).secret(),
+                            JoinToken.parse(masterToken).secret(),
+                            enrollments.firstEntry().getValue().groupSecret());
+        }
+    }
+
+    private String setUp(int number, String words) throws Exception {
+        return succeed("ha-master", words + " --name m" + number + " --address " + NETWORK + number + " --directory m" + number);
+    }
+
+    private void startMaster(int number) throws IOException {
+        String name = "m" + number;
+        ChildProcess master = new ChildProcess(
+                name,
+                Host.local(),
+                List.of(Checkout.launcher("ha-master"), "--config", directory.resolve(name + "/ha-master.yaml").toString()),
+                directory.resolve(name + ".log"));
+        masters.put(number, master);
+        master.start();
+        TlsDirectory files = new TlsDirectory(directory.resolve(name + "/tls"));
+        Polling.await(name + " to be a voter", TIMEOUT).until(() -> files.roster().masters().containsKey(name));
+    }
+
+    private void enroll(int member, int master, String printed) throws JoinException {
+        enrollments.put(
+                member,
+                JoinClient.connect(new HostPort(NETWORK + master, 7501), token(printed))
+                        .enrollAgent("db" + member, List.of(NETWORK + member), directory.resolve("db" + member + "/tls")));
+        MemoryServer server = fleet.add(new HostPort(NETWORK + member, 3306));
+        if (!servers.isEmpty() && master == 1) {
+            server.configureSource(servers.firstEntry().getValue().address());
+        }
+        servers.put(member, server);
+    }
+
+    private void startAgent(int member) throws IOException {
+        AgentEnrollment enrollment = Objects.requireNonNull(enrollments.get(member));
+        MemoryServer server = Objects.requireNonNull(servers.get(member));
+        TlsSettings tls = SettingsReader.text("tls", "tls: " + enrollment.tlsSection())
+                .read(root -> Objects.requireNonNull(TlsSettings.readForArbiter(root.section("tls"), null)));
+        agents.put(
+                member,
+                new AgentNode(
+                        new MemberIdentity(
+                                enrollment.group(), "db" + member, "here", server.address(), new HostPort(NETWORK + member, 7401), true),
+                        new MemoryEngine(fleet, server),
+                        SettingsReader.text("timing", enrollment.timingSection()).read(Timing::read),
+                        0,
+                        directory.resolve("db" + member),
+                        enrollment.masters(),
+                        TlsContext.load(tls),
+                        WatchdogReporter.none()));
+    }
+
+    private void awaitConnections(int count) {
+        Polling.await("every agent to reach " + count + " masters", TIMEOUT)
+                .until(() -> agents.values().stream().allMatch(agent -> agent.mastersConnected() == count));
+    }
+
+    private void awaitWrite(int... members) {
+        Polling.await("a write on one of " + Arrays.toString(members), TIMEOUT).until(() -> {
+            for (int member : members) {
+                if (Objects.requireNonNull(servers.get(member)).write("row", 1_000)) {
+                    return true;
+                }
+            }
+            return false;
+        });
+    }
+
+    private static JoinToken token(String printed) throws JoinException {
+        return JoinToken.parse(printed.replaceFirst("(?s).*--token (\\S+).*", "$1"));
+    }
+
+    private String hactl(String words) throws Exception {
+        return succeed("hactl", words);
+    }
+
+    private String succeed(String program, String words) throws Exception {
+        CommandOutput output = run(program, words);
+        assertThat(output.exitCode()).as(output.combined()).isZero();
+        return output.out();
+    }
+
+    private CommandOutput run(String program, String words) throws Exception {
+        ProcessBuilder command = new ProcessBuilder(Checkout.launcher(program)).directory(directory.toFile());
+        command.command().addAll(List.of(words.split(" ", -1)));
+        command.environment().put("HA_CONFIG", directory.resolve("m1/hactl.yaml").toString());
+        return CommandOutput.run(command);
+    }
+}
