@@ -16,6 +16,8 @@
 
   <dependencies>
     <dependency><groupId>org.haarbiter</groupId><artifactId>ha-common</artifactId></dependency>
+    <!-- The checks and planners of 'inspect'. No other command loads them. -->
+    <dependency><groupId>org.haarbiter</groupId><artifactId>ha-agent</artifactId></dependency>
     <!-- Built into the program, see below. -->
     <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><scope>provided</scope></dependency>
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>

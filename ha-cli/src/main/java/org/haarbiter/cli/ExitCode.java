@@ -8,7 +8,7 @@ public final class ExitCode {
     public static final int REJECTED = 1;
     /** The command line or the settings are invalid. */
     public static final int USAGE = 2;
-    /** No master could be reached, or the Sentinel to import from could not. */
+    /** No master could be reached, or the server to inspect or import from could not. */
     public static final int UNREACHABLE = 3;
     /** Masters respond, but there is no leader. */
     public static final int NO_LEADER = 4;
@@ -18,9 +18,9 @@ public final class ExitCode {
     public static final int INCOMPLETE = 6;
     /** The caller is not authenticated, or lacks the required role. */
     public static final int NOT_ALLOWED = 7;
-    /** {@code hactl check} found problems, and the worst is a warning. */
+    /** {@code hactl check} or {@code inspect} found problems, and the worst is a warning. */
     public static final int WARNING = 8;
-    /** {@code hactl check} found at least one critical problem. */
+    /** {@code hactl check} or {@code inspect} found at least one critical problem. */
     public static final int CRITICAL = 9;
 
     private ExitCode() {}

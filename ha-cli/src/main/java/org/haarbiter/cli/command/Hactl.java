@@ -36,13 +36,13 @@ import picocli.CommandLine.UnmatchedArgumentException;
             "0:success",
             "1:rejected by the arbiter, the switch did not end as requested, or DNS records differ (dns diff)",
             "2:invalid command line or settings",
-            "3:no master can be reached, or the Sentinel to import from is unreachable",
+            "3:no master can be reached, or the server to inspect or import from is unreachable",
             "4:masters respond, but there is no leader",
             "5:no such group, member, master, switch or problem code",
             "6:sent, but completion was not confirmed in time",
             "7:not allowed: you are not authenticated, or lack the required role",
-            "8:hactl check found problems, and the worst is a warning",
-            "9:hactl check found a critical problem"
+            "8:hactl check or inspect found problems, and the worst is a warning",
+            "9:hactl check or inspect found a critical problem"
         })
 public final class Hactl {
 
@@ -96,6 +96,7 @@ public final class Hactl {
                     TrafficClassCommand.class,
                     DnsCommand.class,
                     EndpointCommand.class,
+                    InspectCommand.class,
                     ImportCommand.class),
             new Category("Arbiter cluster", MasterCommand.class, TokenCommand.class, CertificateCommand.class, BackupCommand.class),
             new Category("Other commands", HelpCommand.class, VersionCommand.class, CompletionCommand.class));

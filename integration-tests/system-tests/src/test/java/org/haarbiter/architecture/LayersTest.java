@@ -113,12 +113,23 @@ class LayersTest {
             .resideInAnyPackage("org.haarbiter.agent..", "org.haarbiter.master..", "org.haarbiter.cli..");
 
     @ArchTest
-    static final ArchRule CLI_DEPENDS_ONLY_ON_COMMON = noClasses()
+    static final ArchRule CLI_DOES_NOT_DEPEND_ON_DAEMONS = noClasses()
             .that()
             .resideInAPackage("org.haarbiter.cli..")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("org.haarbiter.agent..", "org.haarbiter.master..", "org.haarbiter.dns..");
+            .resideInAnyPackage("org.haarbiter.agent.core..", "org.haarbiter.agent.daemon..", "org.haarbiter.master..", "org.haarbiter.dns..");
+
+    /** {@code hactl inspect} shares the agent's checks. No other command may pay for loading them. */
+    @ArchTest
+    static final ArchRule ONLY_INSPECT_DEPENDS_ON_AGENT = noClasses()
+            .that()
+            .resideInAPackage("org.haarbiter.cli..")
+            .and()
+            .resideOutsideOfPackage("org.haarbiter.cli.inspect")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("org.haarbiter.agent..");
 
     @ArchTest
     static final ArchRule MEMBER_SERVICE_DEPENDS_ONLY_ON_COMMON = noClasses()

@@ -14,6 +14,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.agent.engine.CertificateExpiry;
+import org.haarbiter.agent.engine.inspect.ServerInspector;
+import org.haarbiter.agent.engine.inspect.SkippedCheck;
 import org.haarbiter.agent.process.FilePermissions;
 import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Problem;
@@ -21,6 +23,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Detects settings that void the arbiter's guarantees, and suggests remedies. Changes nothing. */
 final class RedisConfigChecks {
@@ -184,15 +187,7 @@ final class RedisConfigChecks {
         ServerInfo info = ServerInfo.parse(RedisConnection.text(replies.get(0)));
         // If CONFIG GET or CLIENT LIST is unavailable, the probe or the check of the agent's commands reports it.
         Map<String, String> config = LiveSettings.toMap(replies.get(1));
-        check("the server's certificate", () -> {
-            Problem expiry = CertificateExpiry.problem(
-                    connection.certificateExpiry(),
-                    Instant.now(),
-                    "Renew tls-cert-file, then run CONFIG SET tls-cert-file FILE.");
-            if (expiry != null) {
-                problems.add(expiry);
-            }
-        });
+        check("the server's certificate", () -> checkCertificate(connection));
         check("the configuration file", () -> {
             RedisConfigFile file = checkStartsFenced(info.instance().configFile(), problems);
             if (file != null) {
@@ -226,6 +221,48 @@ final class RedisConfigChecks {
         check("its own permissions", () -> checkAgentAcl(connection, problems, blockers, deadlineNanos));
         if (!config.isEmpty()) {
             check("whether replicas need a password", () -> checkReplicationAuth(config, problems, deadlineNanos));
+        }
+    }
+
+    /**
+     * Runs the checks that need neither the host nor the agent's account, except those of {@link RedisAdoptionPlan}.
+     *
+     * @param config all settings; empty if the account cannot read them
+     * @param skipped receives the checks that could not run
+     */
+    Result runRemotely(RedisConnection connection, ServerInfo info, Map<String, String> config, List<SkippedCheck> skipped, long deadlineNanos)
+            throws RedisException {
+        List<Object> replies = connection.query(deadlineNanos, List.<String[]>of(
+                ACL_LIST, INFO_MODULES, SentinelDiscovery.LIST_SUBSCRIBERS, new String[] {"ACL", "DRYRUN", settings.agent().user(), "PING"}));
+        List<String> subjects = List.of("accounts", "modules", "attached Sentinels", "the replication account and renamed commands");
+        for (int i = 0; i < replies.size(); i++) {
+            if (replies.get(i) instanceof JedisDataException error) {
+                skipped.add(SkippedCheck.failed(subjects.get(i), String.valueOf(error.getMessage())));
+            }
+        }
+        checkCertificate(connection);
+        checkSentinels(RedisConnection.text(replies.get(2)));
+        if (info.instance().configFile().isEmpty()) {
+            checkStartsFenced("", problems);
+        }
+        if (!config.isEmpty()) {
+            checkReplicationAcl(connection, config, problems, deadlineNanos);
+            checkReplicationAuth(config, problems, deadlineNanos);
+            configSnapshot = readConfigSnapshot(info, config, replies.get(0), modules(RedisConnection.text(replies.get(1))),
+                    findRenamedCommands(connection, deadlineNanos), new ArrayList<>());
+        }
+        skipped.add(SkippedCheck.onHost("disks, directory permissions, the configuration file and paused writes"));
+        skipped.add(SkippedCheck.onHost("the agent's account and commands, and replication logins and TLS between the members"));
+        return new Result(problems, blockers, configSnapshot, promoteLast, failures);
+    }
+
+    private void checkCertificate(RedisConnection connection) throws RedisException {
+        Problem expiry = CertificateExpiry.problem(
+                connection.certificateExpiry(),
+                Instant.now(),
+                "Renew tls-cert-file, then run CONFIG SET tls-cert-file FILE.");
+        if (expiry != null) {
+            problems.add(expiry);
         }
     }
 
@@ -283,7 +320,7 @@ final class RedisConfigChecks {
         if (aclReply instanceof List<?> lines) {
             digests = accountDigests.digests(
                     lines.stream().map(RedisConnection::text).toList(),
-                    List.of(settings.agent().user(), settings.masterUser(config)),
+                    List.of(settings.agent().user(), ServerInspector.AGENT_USER, settings.masterUser(config)),
                     info.instance().version(),
                     settings.masterPassword(config));
         } else if (RedisConnection.text(aclReply).startsWith("NOPERM")) {

@@ -18,6 +18,11 @@ final class RedisConnections {
 
     private final RedisSettings settings;
     private final @Nullable TlsContext tls;
+
+    /** True if the server is on another host, so that the size of its replies must be limited. */
+    private final boolean remote;
+
+    private final @Nullable SSLContext remoteTls;
     private final RedisChangeLog changeLog = new RedisChangeLog();
     private final Set<Long> ownIds = ConcurrentHashMap.newKeySet();
 
@@ -30,10 +35,23 @@ final class RedisConnections {
         this.settings = settings;
         TlsSettings tlsSettings = settings.tls();
         this.tls = tlsSettings == null ? null : TlsContext.load(tlsSettings);
+        this.remote = false;
+        this.remoteTls = null;
+    }
+
+    /** Connects to a server on another host, with this TLS context instead of the settings'; null for plaintext. */
+    RedisConnections(RedisSettings settings, @Nullable SSLContext remoteTls) {
+        this.settings = settings;
+        this.tls = null;
+        this.remote = true;
+        this.remoteTls = remoteTls;
     }
 
     /** Connects without logging in. */
     RedisConnection connect(long deadlineNanos) throws IOException {
+        if (remote) {
+            return new RedisConnection(this, ResumableSocket.connect(settings.address(), remoteTls, true, new ReplySizeLimit(), deadlineNanos));
+        }
         TlsSettings tlsSettings = settings.tls();
         SSLContext context = null;
         if (tls != null) {

@@ -36,6 +36,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Probes a Redis server and interprets the response. One thread probes; any thread may read the results. */
 final class RedisProbe implements ServerProbe<RedisProcess> {
+    static final String CLUSTER_REJECTION = "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.";
+
     private static final Logger LOG = LoggerFactory.getLogger(RedisProbe.class);
 
     private static final int LINK_DOWN_SECONDS = 5;
@@ -165,7 +167,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         }
     }
 
-    private static String versionRejection(String version) {
+    static String versionRejection(String version) {
         return "Redis " + version + " is not supported (must be 7.0 or newer).";
     }
 
@@ -309,7 +311,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             // Not left to the periodic checks: the masters must know this from the first report.
             blockers.add(Problem.critical(
                     ProblemCode.SERVER_MODE_UNSUPPORTED,
-                    "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.",
+                    CLUSTER_REJECTION,
                     "Stop this agent. The arbiter manages only servers with 'cluster-enabled no'."));
         }
         LiveSettings config;
@@ -354,44 +356,13 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                             + info.link().downSeconds() + " s.",
                     "Read the cause in the server's log."));
         }
-        if (info.outOfMemory()) {
-            problems.add(Problem.warning(
-                            ProblemCode.REDIS_OUT_OF_MEMORY,
-                            (info.primary() ? "The server rejects" : "Once promoted, the server would reject")
-                                    + " writes (OOM): it uses " + (info.memory().usedBytes() >> 20)
-                                    + " MB, maxmemory is "
-                                    + (info.memory().maxBytes() >> 20) + " MB, and "
-                                    + info.memory().policy() + " evicts no key.",
-                            "Raise maxmemory, or delete keys.")
-                    .withSeverity(info.primary() ? Severity.CRITICAL : Severity.WARNING));
-        }
         boolean snapshotFailing = !info.primary() && stopsOnFailedSnapshot(info, config);
-        if (snapshotFailing) {
-            problems.add(
-                    Problem.warning(
-                            ProblemCode.REDIS_SNAPSHOT_FAILING,
-                            "The last snapshot failed. The server is promoted last, because it would reject writes (MISCONF).",
-                            "Read the cause in the server's log, free space or fix the directory's permissions, then run BGSAVE."));
-        }
         long failedCommands = replicationErrors.unresolved(info);
-        if (failedCommands > 0) {
-            problems.add(Problem.warning(
-                    ProblemCode.REDIS_REPLICA_DIVERGED,
-                    "Replicated commands failed on this server (" + failedCommands
-                            + "), so its data differs from the primary's. It is promoted last.",
-                    "Fix the cause given in the server's log, then run hactl fence and hactl rebuild."));
-        }
+        problems.addAll(stateProblems(info, config, failedCommands, housekeeper.isAdopted()));
         replicaMayBePaused = !info.primary() && info.clients().blocked() > 0;
         housekeeper.setFailingOver(info.role().failingOver());
         housekeeper.setClientsBlocked(
                 info.primary() && !drained && info.clients().blocked() > 0);
-        if (info.role().failingOver()) {
-            problems.add(Problem.critical(
-                    ProblemCode.REDIS_WRITES_PAUSED,
-                    "Writes are blocked by a FAILOVER command from another client."
-                            + (housekeeper.isAdopted() ? " The agent aborts it within seconds." : ""),
-                    housekeeper.isAdopted() ? "" : "If it does not finish, run FAILOVER ABORT on this server."));
-        }
         problems.addAll(housekeeper.problems());
         Problem killProblem = server.process().killProblem();
         if (killProblem != null) {
@@ -571,5 +542,43 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     @Override
     public long sourceLastSeenMillis(Observation last) {
         return last.source() == null ? -1 : lastContact.lastSeenMillis(System.nanoTime());
+    }
+
+    /** The problems that one response shows, as a modifiable list. */
+    static List<Problem> stateProblems(ServerInfo info, @Nullable LiveSettings config, long failedCommands, boolean adopted) {
+        List<Problem> problems = new ArrayList<>();
+        if (info.outOfMemory()) {
+            problems.add(Problem.warning(
+                            ProblemCode.REDIS_OUT_OF_MEMORY,
+                            (info.primary() ? "The server rejects" : "Once promoted, the server would reject")
+                                    + " writes (OOM): it uses " + (info.memory().usedBytes() >> 20)
+                                    + " MB, maxmemory is "
+                                    + (info.memory().maxBytes() >> 20) + " MB, and "
+                                    + info.memory().policy() + " evicts no key.",
+                            "Raise maxmemory, or delete keys.")
+                    .withSeverity(info.primary() ? Severity.CRITICAL : Severity.WARNING));
+        }
+        if (!info.primary() && stopsOnFailedSnapshot(info, config)) {
+            problems.add(
+                    Problem.warning(
+                            ProblemCode.REDIS_SNAPSHOT_FAILING,
+                            "The last snapshot failed. The server is promoted last, because it would reject writes (MISCONF).",
+                            "Read the cause in the server's log, free space or fix the directory's permissions, then run BGSAVE."));
+        }
+        if (failedCommands > 0) {
+            problems.add(Problem.warning(
+                    ProblemCode.REDIS_REPLICA_DIVERGED,
+                    "Replicated commands failed on this server (" + failedCommands
+                            + "), so its data differs from the primary's. It is promoted last.",
+                    "Fix the cause given in the server's log, then run hactl fence and hactl rebuild."));
+        }
+        if (info.role().failingOver()) {
+            problems.add(Problem.critical(
+                    ProblemCode.REDIS_WRITES_PAUSED,
+                    "Writes are blocked by a FAILOVER command from another client."
+                            + (adopted ? " The agent aborts it within seconds." : ""),
+                    adopted ? "" : "If it does not finish, run FAILOVER ABORT on this server."));
+        }
+        return problems;
     }
 }

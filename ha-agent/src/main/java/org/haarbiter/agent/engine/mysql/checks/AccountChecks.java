@@ -63,9 +63,13 @@ final class AccountChecks {
     }
 
     AccountChecks(MysqlSettings settings, SqlDialect dialect) {
+        this(settings.agent().user(), settings.replication().user(), dialect);
+    }
+
+    AccountChecks(String user, String replicationUser, SqlDialect dialect) {
         this.dialect = dialect;
-        this.user = settings.agent().user();
-        this.replicationUser = settings.replication().user();
+        this.user = user;
+        this.replicationUser = replicationUser;
         this.fenceBypassPrivileges = dialect.fenceBypassPrivileges();
     }
 

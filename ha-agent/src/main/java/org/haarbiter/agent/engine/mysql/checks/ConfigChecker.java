@@ -37,9 +37,9 @@ public final class ConfigChecker implements AutoCloseable {
     private final SecondaryDiskMonitor diskMonitor;
 
     /** The checks that run in every housekeeping round. The slow checks run once a minute. */
-    private final CheckRunner frequentChecks;
+    private final PeriodicCheckRunner frequentChecks;
 
-    private final CheckRunner slowChecks;
+    private final PeriodicCheckRunner slowChecks;
 
     /** The problem if the server rejected the last login for the checks; otherwise null. */
     private volatile @Nullable Problem loginProblem;
@@ -71,8 +71,8 @@ public final class ConfigChecker implements AutoCloseable {
         this.dialect = local.dialect();
         this.engineChecks = engineChecks;
         this.diskMonitor = diskMonitor;
-        this.frequentChecks = new CheckRunner(settings, FREQUENT_CHECK_TIMEOUT_NANOS, this::queryFailed);
-        this.slowChecks = new CheckRunner(settings, SLOW_CHECK_TIMEOUT_NANOS, this::queryFailed);
+        this.frequentChecks = new PeriodicCheckRunner(settings, FREQUENT_CHECK_TIMEOUT_NANOS, this::queryFailed);
+        this.slowChecks = new PeriodicCheckRunner(settings, SLOW_CHECK_TIMEOUT_NANOS, this::queryFailed);
     }
 
     public @Nullable Problem loginProblem() {

@@ -21,6 +21,7 @@ import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.text.TextSanitizer;
 import org.haarbiter.common.tls.CaCertificates;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +47,7 @@ final class SecurityChecks {
 
     private SecurityChecks() {}
 
-    private static @Nullable Problem checkMysqlCertificate(MysqlConnection session, long deadlineNanos)
+    private static @Nullable Problem checkReportedCertificate(MysqlConnection session, SqlDialect dialect, long deadlineNanos)
             throws MysqlException {
         QueryResult status = session.run("SHOW GLOBAL STATUS LIKE 'Ssl_server_not_after'", deadlineNanos)
                 .get(0);
@@ -54,7 +55,7 @@ final class SecurityChecks {
         try {
             Instant expiry = notAfter.isEmpty() ? null : Instant.from(TIME_FORMAT.parse(notAfter.replace("  ", " ")));
             return CertificateExpiry.problem(
-                    expiry, Instant.now(), "Renew ssl_cert, then run: ALTER INSTANCE RELOAD TLS");
+                    expiry, Instant.now(), "Renew ssl_cert, then run: " + (dialect == SqlDialect.MARIADB ? "FLUSH SSL" : "ALTER INSTANCE RELOAD TLS"));
         } catch (DateTimeParseException e) {
             return Problem.warning(
                     ProblemCode.SERVER_QUERY_FAILED,
@@ -99,7 +100,7 @@ final class SecurityChecks {
         List<Problem> found = new ArrayList<>();
         Problem expiryProblem = dialect == SqlDialect.MARIADB
                 ? checkMariadbCertificate(session, deadlineNanos)
-                : checkMysqlCertificate(session, deadlineNanos);
+                : checkReportedCertificate(session, dialect, deadlineNanos);
         if (expiryProblem != null) {
             found.add(expiryProblem);
         }
@@ -119,10 +120,7 @@ final class SecurityChecks {
         }
         List<QueryResult> results = session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos);
         if (results.get(0).text(0, 0).isEmpty()) {
-            found.add(Problem.warning(
-                    ProblemCode.SECURE_FILE_PRIV_UNSET,
-                    "secure_file_priv is not set, so accounts with the FILE privilege can read the agent's key.",
-                    ProblemCollector.configRemedy("secure_file_priv=/usr/share (or another existing directory)")));
+            found.add(secureFilePrivUnset());
         }
         ReplicationTls tls = settings.replicationTls();
         if (tls.mode() != ReplicationTls.Mode.VERIFIED) {
@@ -159,5 +157,21 @@ final class SecurityChecks {
                                             + tls.sourceOptions("SOURCE").substring(2) + "; START REPLICA")));
         }
         return found;
+    }
+
+    private static Problem secureFilePrivUnset() {
+        return Problem.warning(
+                    ProblemCode.SECURE_FILE_PRIV_UNSET,
+                    "secure_file_priv is not set, so accounts with the FILE privilege can read the agent's key.",
+                    ProblemCollector.configRemedy("secure_file_priv=/usr/share (or another existing directory)"));
+    }
+
+    /** The checks that need neither files nor an agent's settings. The session must use TLS if the server offers it. */
+    static void runRemotely(SqlDialect dialect, MysqlConnection session, long deadlineNanos, List<Problem> found) throws MysqlException {
+        ProblemCollector.addIfAny(found, checkReportedCertificate(session, dialect, deadlineNanos));
+        if (session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos).get(0).text(0, 0).isEmpty()) {
+            // No agent has a key yet.
+            found.add(secureFilePrivUnset().withSeverity(Severity.INFO));
+        }
     }
 }

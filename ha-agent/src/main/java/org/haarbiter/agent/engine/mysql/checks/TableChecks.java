@@ -12,6 +12,9 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.ConfigSnapshot;
@@ -83,6 +86,19 @@ final class TableChecks {
         this.myisamTables = findTables(
                 dataDirectory, "*.MYD", file -> file.toFile().length() > 0 ? String.valueOf(file.getFileName()) : null);
         this.memoryTables = findTables(dataDirectory, "*.{frm,sdi}", MemoryTableFiles::tableName);
+    }
+
+    /** Queries the server for the MyISAM and MEMORY tables that the account can see. */
+    TableChecks(MysqlConnection session, long deadline, SqlDialect dialect) throws MysqlException {
+        this.dialect = dialect;
+        this.myisamTables = queryTables(session, "MyISAM", deadline);
+        this.memoryTables = queryTables(session, "MEMORY", deadline);
+    }
+
+    private static List<String> queryTables(MysqlConnection session, String engine, long deadline) throws MysqlException {
+        QueryResult rows = session.run("SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ENGINE='" + engine
+                + "' AND TABLE_SCHEMA<>'information_schema' AND TABLE_SCHEMA NOT IN " + SYSTEM_SCHEMAS + " ORDER BY 1 LIMIT " + MAX_REPORTED, deadline).get(0);
+        return IntStream.range(0, rows.size()).mapToObj(row -> rows.text(row, 0)).toList();
     }
 
     /** The queries whose results go to {@link #check}. */

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * One session with the server. A statement that times out stays pending, and its response can be awaited again.
  * Deadlines are {@link System#nanoTime} values. Not thread-safe.
  *
- * <p>Only for the local server's Unix socket; TCP connections use Connector/J. Measured with Connector/J 26.10 over
+ * <p>Logs in only on the local server's Unix socket; TCP logins use Connector/J. Measured with Connector/J 26.10 over
  * junixsocket, against MariaDB 10.11 and with the agent's JVM flags:
  *
  * <ul>
@@ -112,6 +112,16 @@ public final class MysqlConnection implements AutoCloseable {
     /** A session over an existing connection, which is closed with the session. */
     static MysqlConnection wrap(MysqlTransport transport, String user, String password) {
         return new MysqlConnection(transport, user, password);
+    }
+
+    /** A session over a connection that has already logged in, which is closed with the session. */
+    static MysqlConnection ofLoggedIn(MysqlTransport transport, String serverVersion, long connectionId) {
+        MysqlConnection session = new MysqlConnection(transport, "", "");
+        session.serverVersion = serverVersion;
+        session.connectionId = connectionId;
+        session.stage = Stage.READY;
+        session.pending = false;
+        return session;
     }
 
     public int peerPid() throws IOException {

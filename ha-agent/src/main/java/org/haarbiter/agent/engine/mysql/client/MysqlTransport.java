@@ -3,7 +3,7 @@ package org.haarbiter.agent.engine.mysql.client;
 import java.io.IOException;
 import org.haarbiter.agent.process.UnixSocket;
 
-/** The byte stream between the agent and the local server. Deadlines are {@link System#nanoTime} values. */
+/** The byte stream to a server. Deadlines are {@link System#nanoTime} values. */
 interface MysqlTransport extends AutoCloseable {
     /**
      * Reads the available bytes.

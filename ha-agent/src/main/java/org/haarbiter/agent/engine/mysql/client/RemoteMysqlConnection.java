@@ -61,7 +61,7 @@ public final class RemoteMysqlConnection implements AutoCloseable {
 
     public void login(Credentials account) throws MysqlException {
         try {
-            protocol.logIn(account);
+            protocol.logIn(account, 0);
         } catch (RuntimeException e) {
             throw translate(e);
         }
@@ -158,7 +158,7 @@ public final class RemoteMysqlConnection implements AutoCloseable {
     }
 
     /** Classifies a failure of the driver, which throws arbitrary runtime exceptions on malformed packets. */
-    private static MysqlException translate(RuntimeException e) {
+    static MysqlException translate(RuntimeException e) {
         if (e instanceof CJException error && error.getVendorCode() != 0) {
             return MysqlException.rejected(error.getVendorCode(), String.valueOf(e.getMessage()));
         }

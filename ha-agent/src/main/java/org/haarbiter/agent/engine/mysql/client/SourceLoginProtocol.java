@@ -72,12 +72,14 @@ final class SourceLoginProtocol extends NativeProtocol implements TransactionEve
     /**
      * Logs in.
      *
+     * @param declinedCapabilities the protocol flags not to negotiate
      * @throws MysqlException if the server failed verification, or asked for a plugin that is unknown or not allowed
      * @throws RuntimeException from the driver, for all other failures
      */
-    void logIn(Credentials account) throws MysqlException {
+    void logIn(Credentials account, int declinedCapabilities) throws MysqlException {
         try {
             beforeHandshake();
+            serverSession.getCapabilities().setCapabilityFlags(serverSession.getCapabilities().getCapabilityFlags() & ~declinedCapabilities);
             NativePacketPayload greeting = serverSession.getCapabilities().getInitialHandshakePacket();
             int position = greeting.getPosition();
             try {

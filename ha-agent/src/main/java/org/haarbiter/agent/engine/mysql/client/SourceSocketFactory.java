@@ -19,7 +19,7 @@ record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier ver
     static final int MAX_RECEIVED_BYTES = 256 << 10;
 
     /** Opens a socket whose reads, including those of the TLS handshake, share one deadline and {@link #MAX_RECEIVED_BYTES}. */
-    static Socket open(HostPort server, long deadlineNanos) throws IOException {
+    static BoundedSocket open(HostPort server, long deadlineNanos) throws IOException {
         BoundedSocket socket = new BoundedSocket(deadlineNanos);
         try {
             socket.setTcpNoDelay(true);
@@ -42,12 +42,20 @@ record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier ver
         return (T) verifier.startTls(socket, server);
     }
 
-    private static final class BoundedSocket extends Socket {
-        private final long deadlineNanos;
-        private int receivedBytes;
+    static final class BoundedSocket extends Socket {
+        private long deadlineNanos;
+        private int remainingBytes = MAX_RECEIVED_BYTES;
 
         BoundedSocket(long deadlineNanos) {
             this.deadlineNanos = deadlineNanos;
+        }
+
+        void setDeadline(long nanos) {
+            deadlineNanos = nanos;
+        }
+
+        void setRemainingBytes(int bytes) {
+            remainingBytes = bytes;
         }
 
         int remainingMillis() throws SocketTimeoutException {
@@ -70,12 +78,12 @@ record SourceSocketFactory(Socket socket, HostPort server, SourceTlsVerifier ver
 
                 @Override
                 public int read(byte[] buffer, int offset, int length) throws IOException {
-                    if (receivedBytes > MAX_RECEIVED_BYTES) {
+                    if (remainingBytes < 0) {
                         throw new IOException("the response is too large (is it a database server?)");
                     }
                     setSoTimeout(remainingMillis());
                     int count = in.read(buffer, offset, length);
-                    receivedBytes += Math.max(0, count);
+                    remainingBytes -= Math.max(0, count);
                     return count;
                 }
             };

@@ -41,7 +41,7 @@ public final class UnmanagedChannels implements AutoCloseable {
      * @param errno the error that stopped that thread; 0 for none
      */
     public record Channel(String name, String source, boolean receiverRunning, int errno, boolean applierRunning) {
-        boolean isStopped() {
+        public boolean isStopped() {
             return !receiverRunning || !applierRunning;
         }
     }
@@ -121,6 +121,15 @@ public final class UnmanagedChannels implements AutoCloseable {
                 "Set up the channel again.");
     }
 
+    /** The warning about a stopped channel. */
+    public static Problem stoppedProblem(Channel channel, Dialect dialect) {
+        return Problem.warning(
+                        ProblemCode.EXTERNAL_CHANNEL_STOPPED,
+                        "Channel " + channel.name() + " from " + channel.source() + " is stopped"
+                                + (channel.errno() == 0 ? "" : " by error " + channel.errno()) + ".",
+                        "Run: " + dialect.startSql(channel.name()));
+    }
+
     /** The warning about a primary's channel that a switch would leave behind. */
     public static Problem leftBehindProblem(Channel channel) {
         return Problem.warning(
@@ -169,11 +178,7 @@ public final class UnmanagedChannels implements AutoCloseable {
         }
         for (Channel channel : found) {
             if (channel.isStopped() && stoppedBefore.contains(channel.name())) {
-                result.add(Problem.warning(
-                        ProblemCode.EXTERNAL_CHANNEL_STOPPED,
-                        "Channel " + channel.name() + " from " + channel.source() + " is stopped"
-                                + (channel.errno() == 0 ? "" : " by error " + channel.errno()) + ".",
-                        "Run: " + dialect.startSql(channel.name())));
+                result.add(stoppedProblem(channel, dialect));
             }
         }
         return result;
