@@ -274,7 +274,10 @@ public final class AgentCore {
      * then be sent early.
      */
     public boolean hasUnreportedChange() {
-        return lastReport.isOutdated(report(), isPositionAwaited(), probes.probeStartNanos());
+        MemberReport report = report();
+        // The last switchover of a release waits for what the replicas have applied, not only received.
+        boolean appliedAwaited = goal != null && goal.task() != null && isPositionAwaited();
+        return lastReport.isOutdated(report, isPositionAwaited(), probes.probeStartNanos()) || (appliedAwaited && lastReport.hasAppliedMore(report));
     }
 
     /**

@@ -59,4 +59,9 @@ final class LastReport {
                                 - AgentTimeouts.nanos(before.sourceLastSeenMillis())
                                 + MIN_STREAM_ADVANCE_NANOS;
     }
+
+    /** True if the applied position has changed since the last report. */
+    boolean hasAppliedMore(MemberReport current) {
+        return last != null && !last.applied().equals(current.applied());
+    }
 }

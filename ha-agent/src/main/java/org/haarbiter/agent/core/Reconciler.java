@@ -7,6 +7,8 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.TargetRole;
@@ -309,7 +311,7 @@ final class Reconciler {
                         && replicatesFromSource(server, goal)
                         && server.sendsAcks() == goal.sendsAcks()
                         && !server.writable();
-                yield converged ? null : follow;
+                yield converged || isBeingRestarted(server, goal) ? null : follow;
             }
         };
     }
@@ -324,6 +326,16 @@ final class Reconciler {
 
     private @Nullable Step donorStep(Goal goal) {
         return servingReplicas || goal.targetPosition().isEmpty() ? null : new Step.ServeReplicas(goal.epoch());
+    }
+
+    /** True if the replica's replication stops only because of a planned restart. MySQL may hang if it is started during a shutdown. */
+    private boolean isBeingRestarted(Observation server, Goal goal) {
+        PreparationTask task = goal.task();
+        return task != null
+                && task.action() == Action.RESTART
+                && task.instance().equals(server.instance())
+                && state.sealedEpoch() == 0
+                && Objects.equals(server.source(), goal.source());
     }
 
     static boolean replicatesFromSource(Observation server, Goal goal) {

@@ -22,7 +22,10 @@ import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.PreparationTask;
+import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.scenario.ScenarioFile;
@@ -290,6 +293,7 @@ final class AgentScenario {
         String position = "";
         String[] peers = {};
         boolean released = false;
+        boolean restart = false;
         boolean peerLease = true;
         long toSequence = sequence;
         long toSession = session;
@@ -306,12 +310,13 @@ final class AgentScenario {
                 case "position" -> position = parts[1];
                 case "peers" -> peers = parts[1].split(",");
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
+                case "restart" -> restart = line.yesOrNo(parts[1], parts[0]);
                 case "released" -> released = line.yesOrNo(parts[1], parts[0]);
                 case "to" -> toSequence = line.number(parts[1], "a heartbeat");
                 case "session" -> toSession = line.number(parts[1], "a session");
                 default ->
                     throw line.error("unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                            + " required-acks, sends-acks, position, peers, peer-lease, released, to, session)");
+                            + " required-acks, sends-acks, position, peers, peer-lease, released, restart, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -329,6 +334,9 @@ final class AgentScenario {
                 position,
                 peerList(peers, peerLease),
                 "the leader's goal");
+        if (restart) {
+            goal = goal.withTask(new PreparationTask(1, Purpose.RELEASE, Action.RESTART, 0, agent.report().instance()));
+        }
         agent.onResponse(new HeartbeatResponse(toSession, toSequence, released ? Goal.ofRelease(term, epoch, null) : goal), nowNanos);
     }
 

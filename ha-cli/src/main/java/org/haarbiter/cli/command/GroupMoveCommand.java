@@ -63,20 +63,20 @@ final class GroupMoveCommand extends MutatingCommand {
         SortedMap<String, GroupView> views = clusters.groups(results);
         TreeMap<String, GroupView> sources = new TreeMap<>(views);
         sources.remove(to);
-        boolean released = sources.values().stream().allMatch(view -> view.epoch() == 0);
+        boolean handedOver = sources.values().stream().allMatch(view -> view.epoch() == 0);
         GroupView targetView = views.get(to);
-        if (released && targetView != null && targetView.epoch() > 0) {
+        if (handedOver && targetView != null && targetView.epoch() > 0) {
             printMessage("Cluster " + to + " already manages group " + group + ".");
             return ExitCode.OK;
         }
         if (sources.isEmpty()) {
             throw new CliException(ExitCode.NOT_FOUND, "no group '" + group + "' that could move to " + to);
         }
-        if (released) {
+        if (handedOver) {
             if (sources.values().stream().noneMatch(view -> view.ownerCluster().equals(to))) {
                 throw new CliException(
                         ExitCode.REJECTED,
-                        "rejected: group '" + group + "' is not adopted in any cluster, and was not released to " + to
+                        "rejected: group '" + group + "' is not adopted in any cluster, and was not handed over to " + to
                                 + " (hactl why " + group + ")");
             }
             int code = run(target);
@@ -111,8 +111,8 @@ final class GroupMoveCommand extends MutatingCommand {
                     ExitCode.REJECTED,
                     "rejected: the masters of cluster " + from + " are too old for a move (upgrade them)");
         }
-        AdminCommand release = new AdminCommand.HandOverGroup(group, to, view.epoch(), user(), reason());
-        requireAccepted(plan(source, release), "cluster " + from);
+        AdminCommand handover = new AdminCommand.HandOverGroup(group, to, view.epoch(), user(), reason());
+        requireAccepted(plan(source, handover), "cluster " + from);
         checkDns(from, fetchDns(source), fetchDns(target));
         sendToTarget(target, new AdminCommand.ReserveGroup(group, from, view.epoch(), user(), reason()));
         List<String> addresses =
@@ -122,24 +122,24 @@ final class GroupMoveCommand extends MutatingCommand {
         sendToTarget(target, new AdminCommand.RegisterGroup(group, registration, settings.policy(), user(), reason()));
         awaitAdoptable(target);
         List<TrafficClassSpec> classes = settings.trafficClasses() == null ? List.of() : settings.trafficClasses();
-        CommandResult releaseResult;
+        CommandResult handoverResult;
         try {
-            releaseResult = submit(source, release).result();
-            if (releaseResult.accepted()) {
+            handoverResult = submit(source, handover).result();
+            if (handoverResult.accepted()) {
                 run(target);
             }
         } catch (CliException e) {
             throw new CliException(
                     ExitCode.INCOMPLETE,
                     e.getMessage() + "; cluster " + from
-                            + " may have released the group, in which case it cannot fail over until " + to
+                            + " may have handed over the group, in which case it cannot fail over until " + to
                             + " has adopted it (" + RETRY_HINT
                             + (classes.isEmpty()
                                     ? ""
                                     : "; then set its traffic classes again: " + AdminClient.toJson(classes))
                             + ")");
         }
-        requireAccepted(releaseResult, "cluster " + from);
+        requireAccepted(handoverResult, "cluster " + from);
         printMessage("Now remove the masters of " + from
                 + " from the settings of the group's agents, and reload the agents: " + agentAddresses(source));
         return setClasses(target, classes);
@@ -163,7 +163,7 @@ final class GroupMoveCommand extends MutatingCommand {
         return code;
     }
 
-    /** Makes the target cluster take over the released group, and waits until the group is steady there. */
+    /** Makes the target cluster take over the group, and waits until the group is steady there. */
     @Override
     int run(AdminClient target) throws CliException {
         if (!fetchGroup(target, group).ownerCluster().isEmpty()) {

@@ -40,7 +40,7 @@ class SuggestedCommandsTest {
     /** Shared, because building the command tree takes longer than parsing a hundred lines. */
     private static final CommandLine HACTL = hactl();
 
-    private static final Pattern LITERAL = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*)\"");
+    private static final Pattern LITERAL = Pattern.compile("\"((?:[^\"\\\\]|\\\\.)*+)\"");
 
     @Test
     void commandsInScenarioFilesParse() throws IOException {

@@ -106,6 +106,7 @@ public enum ProblemCode {
     // Groups and members, detected by the masters
     GROUP_OBSERVED,
     GROUP_NOT_ADOPTED,
+    TRANSITION_IN_PROGRESS,
     LOG_BEHIND_AGENTS,
     FAILOVER_BLOCKED,
     FAILOVER_PAUSED,

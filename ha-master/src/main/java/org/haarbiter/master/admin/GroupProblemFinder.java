@@ -32,6 +32,7 @@ import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Pause;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Transition;
 import org.jspecify.annotations.Nullable;
 
 /** Finds group-level problems, merges them with the members' problems, and derives the group's state. */
@@ -158,10 +159,20 @@ final class GroupProblemFinder {
         problems.addAll(masterInfo.groupProblems().apply(name));
         Explanation decisive = observed.decisiveRule();
         Explanation blocking = decisive != null && decisive.outcome().equals("blocks") ? decisive : null;
+        Transition transition = snapshot.state().runningTransition(name);
+        if (transition != null) {
+            String command = "'hactl " + Transition.command(transition.purpose()) + " " + name + "'";
+            boolean unprotected = group == null || group.maintenance().overrides().acksSuspended();
+            problems.add(Problem.warning(
+                    ProblemCode.TRANSITION_IN_PROGRESS,
+                    Problem.withPeriod(command + " is in progress" + (unprotected ? ", and the group is not protected: " : ": ")
+                            + TransitionViewBuilder.progress(snapshot).message()),
+                    "If it does not advance, fix the cause and repeat " + command + "."));
+        }
         if (group == null) {
             if (AdoptionRule.isObserved(snapshot)) {
                 problems.add(ObservationRule.remedy(snapshot).problem(ProblemCode.GROUP_OBSERVED, Severity.WARNING, "The group is only observed: there is no automatic failover."));
-            } else if (blocking != null) {
+            } else if (blocking != null && transition == null) {
                 problems.add(blockedProblem(ProblemCode.GROUP_NOT_ADOPTED, "Automatic failover is off: ", blocking));
             }
             return;

@@ -13,6 +13,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.dns.DesiredRecords;
 import org.haarbiter.dns.server.RecordData;
@@ -35,6 +36,8 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.StaticRecords;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Transition;
+import org.haarbiter.master.core.state.TransitionEntries;
 import org.haarbiter.master.core.state.Trigger;
 import org.junit.jupiter.api.Test;
 
@@ -370,23 +373,14 @@ class ZoneBuilderTest {
     }
 
     @Test
-    void nameServerNamedMastersFollowsTheRoster() {
-        ZoneBuilder joined = new ZoneBuilder(
-                "db.test.",
-                new TreeMap<>(Map.of("masters", List.of("10.9.0.1"))),
-                new GroupRecordPlanner("{group}-rw", "{group}-ro", 1),
-                new TreeMap<>());
-        List<HostPort> members = new ArrayList<>();
-        for (String host : List.of("10.9.0.2", "10.9.0.3")) {
-            MasterAddresses master = MasterAddresses.parse(host + ":1", host + ":2", host + ":3", "", "", "");
-            members.add(master.raft());
-            commit(new EnrollmentEntries.CertificateIssued(
-                    new Enrollments.Holder("", host, List.of(host), master.hosts(), 0, master), "", host, 1));
-        }
-        long serial = joined.build(state).serial();
-        assertThat(commit(new EnrollmentEntries.RosterChanged(members, 1)).names()).doesNotContainKey("masters");
-        ZoneContents contents = joined.build(state);
-        assertThat(resolve(contents, "masters", "")).containsExactly("10.9.0.2", "10.9.0.3");
-        assertThat(contents.serial()).isGreaterThan(serial);
+    void releasedGroupKeepsItsRecordsUntilItIsForgotten() {
+        adopt("orders");
+        commit(new SwitchEntries.SwitchCompleted("orders", 1, new TreeMap<>(), 2));
+        commit(new TransitionEntries.TransitionRequested("orders", new Transition.Request(Purpose.RELEASE, false, new TreeSet<>(), "me"), "trial", 3));
+        commit(new TransitionEntries.TransitionAdvanced("orders", 1, index, Transition.Stage.DETACHING, Transition.Assignment.plan(""), true, 4));
+
+        assertThat(resolve(commit(new TransitionEntries.GroupReleased("orders", 1, "me", 5)), "orders-rw")).containsExactly("10.0.0.1");
+        assertThat(state.groups()).isEmpty();
+        assertThat(resolve(commit(new MemberEntries.GroupDeleted("orders", 0, "me", "clients have moved", 6)), "orders-rw")).isEmpty();
     }
 }

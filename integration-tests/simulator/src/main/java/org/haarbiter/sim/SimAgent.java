@@ -19,6 +19,8 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
+import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
@@ -218,7 +220,9 @@ final class SimAgent extends SimProcess {
         agentCore.onResponse(response, clock());
         Goal goal = agentCore.goal();
         if (goal != null) {
-            if (goal.epoch() < acceptedEpoch) {
+            if (goal.released()) {
+                storedStamp = EpochStamp.NONE;
+            } else if (goal.epoch() < acceptedEpoch) {
                 throw world.invariants.violation(
                         "2 epochs are monotonic",
                         server.name + "'s agent went from epoch " + acceptedEpoch + " to " + goal.epoch());
@@ -296,6 +300,13 @@ final class SimAgent extends SimProcess {
         String instance = agentCore.completenessMarker();
         if (!instance.isEmpty()) {
             schedule(random.millis(0, 8), () -> completeInstance = instance);
+        }
+        Goal goal = agentCore.goal();
+        PreparationTask task = goal == null ? null : goal.task();
+        if (task != null) {
+            // Simulated servers have no settings to change.
+            heartbeat = new Heartbeat(heartbeat.session(), heartbeat.sequence(), heartbeat.probedAfterSequence(),
+                    heartbeat.report().withPreparation(new PreparationStatus(task.id(), task.purpose(), List.of(), "", List.of(), List.of())));
         }
         SimMaster lastLeader = leader;
         boolean toLeader = !due && lastLeader != null && lastLeader.isUp();

@@ -73,7 +73,7 @@ class WithoutMastersTest {
         }
     }
 
-    private static World startWorld(
+    static World startWorld(
             int seed, PositionKind kind, Durability durability, int members, QuorumLossPolicy onQuorumLoss) {
         World world = new World(
                 new World.Config(
@@ -93,7 +93,7 @@ class WithoutMastersTest {
         return world;
     }
 
-    private static void settle(World world, SimGroup group, boolean requirePeers) {
+    static void settle(World world, SimGroup group, boolean requirePeers) {
         long deadline = world.eventQueue.now() + 30 * SECOND;
         while (true) {
             run(world, world.eventQueue.now() + SECOND);
@@ -112,7 +112,7 @@ class WithoutMastersTest {
         }
     }
 
-    private static SimServer primary(World world, SimGroup group) {
+    static SimServer primary(World world, SimGroup group) {
         return group.server(Objects.requireNonNull(world.committed(group)).primary());
     }
 
@@ -120,7 +120,7 @@ class WithoutMastersTest {
         return Map.copyOf(world.counts).getOrDefault("SwitchStarted", 0L);
     }
 
-    private static void run(World world, long deadline) {
+    static void run(World world, long deadline) {
         while (world.eventQueue.step(deadline)) {
             // Each event checks the invariants it could break.
         }

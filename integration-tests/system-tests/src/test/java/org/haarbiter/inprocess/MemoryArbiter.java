@@ -66,6 +66,7 @@ final class MemoryArbiter implements AutoCloseable {
     final MemoryDns dns = new MemoryDns("test.");
     final Map<String, MemoryServer> servers = new LinkedHashMap<>();
     final List<String> errors = new CopyOnWriteArrayList<>();
+    private final Map<String, String> groupsByMember = new TreeMap<>();
     private final Path directory;
     private final Timing timing;
     private final TreeMap<String, MasterAddresses> addresses = new TreeMap<>();
@@ -174,6 +175,11 @@ final class MemoryArbiter implements AutoCloseable {
 
     /** The first server is the source of the others. */
     void startAgents(String... names) throws IOException {
+        startAgentsOf(GROUP, names);
+    }
+
+    /** Starts another group. Member names must be unique across groups. */
+    void startAgentsOf(String group, String... names) throws IOException {
         MemoryServer primary = null;
         for (String name : names) {
             MemoryServer server = fleet.add(new HostPort(host(servers.size() + 1), 3306));
@@ -183,20 +189,21 @@ final class MemoryArbiter implements AutoCloseable {
                 server.configureSource(primary.address());
             }
             servers.put(name, server);
+            groupsByMember.put(name, group);
             startAgent(name);
         }
     }
 
     void startAgent(String name) throws IOException {
         MemoryServer server = server(name);
+        String group = groupsByMember.getOrDefault(name, GROUP);
         TlsSettings tlsSettings = tls(
                 "agent-" + name,
-                "ip:" + server.address().host() + ",uri:ha-arbiter://memory/agent/" + GROUP + "/" + name);
+                "ip:" + server.address().host() + ",uri:ha-arbiter://memory/agent/" + group + "/" + name);
         agents.put(
                 name,
                 new AgentNode(
-                        new MemberIdentity(
-                                GROUP,
+                        new MemberIdentity(group,
                                 name,
                                 "here",
                                 server.address(),

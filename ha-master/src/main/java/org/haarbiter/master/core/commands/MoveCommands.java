@@ -14,8 +14,8 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Validates the steps that move a group between two arbiter clusters. The new cluster reserves it, the old one releases
- * it, and the new one takes it over. At most one of them responds to the agents at any time. In between, the primary
+ * Validates the steps that move a group between two arbiter clusters. The new cluster reserves it, the old one hands it
+ * over, and the new one takes it over. At most one of them responds to the agents at any time. In between, the primary
  * behaves as it does on quorum loss.
  */
 final class MoveCommands {
@@ -47,7 +47,7 @@ final class MoveCommands {
             return CommandOutcome.rejected("group '" + group.name() + "' has " + override
                     + ", which would not move with it (end it first; see hactl group show " + group.name() + ")");
         }
-        return ownerChanged(snapshot, command.to(), group.epoch(), command, "is released to cluster " + command.to());
+        return ownerChanged(snapshot, command.to(), group.epoch(), command, "is handed over to cluster " + command.to());
     }
 
     /** Describes an operator override that the other arbiter cluster would not inherit; null if there is none. */

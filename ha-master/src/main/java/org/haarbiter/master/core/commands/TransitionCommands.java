@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SortedSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
@@ -111,7 +112,7 @@ public final class TransitionCommands {
             return AdoptionRule.foreignOwnerReason(snapshot);
         }
         if (group == null ? AdoptionRule.isPaused(snapshot) : snapshot.pause() != null) {
-            return "the group is paused (hactl resume ends a pause)";
+            return "the group is paused ('hactl resume' ends a pause)";
         }
         Verdict.Block unsupported = group == null ? AdoptionRule.unsupportedMember(snapshot) : null;
         if (unsupported != null) {
@@ -122,7 +123,7 @@ public final class TransitionCommands {
         }
         String down = members.notRunning();
         if (down != null) {
-            return down + (group == null ? " (start it)" : " (start it, or remove a member that is permanently gone with hactl member remove)");
+            return down + (group == null ? " (start it)" : " (start it, or remove a member that is permanently gone with 'hactl member remove')");
         }
         if (group != null && (LogRecovery.isOutdated(snapshot) || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
             return "the primary is unhealthy (hactl why " + group.name() + ")";
@@ -156,6 +157,11 @@ public final class TransitionCommands {
         String target = purpose == Purpose.RELEASE ? members.primaryAfterRelease() : primary;
         if (target.equals(primary) && !members.needing(Method.RESTART).contains(primary)) {
             return null;
+        }
+        SortedSet<String> delayed = members.matching(members::isDelayed);
+        if (purpose == Purpose.RELEASE && members.needing(Method.RESTART).contains(target) && !delayed.isEmpty()) {
+            return "every replica must catch up before the switchover to " + target + ", but " + delayed.first()
+                    + " is delayed (remove the delay for now, or use --no-switchover)";
         }
         List<String> reasons = new ArrayList<>();
         for (String candidate : members.matching(member -> target.equals(primary) ? !member.equals(primary) : member.equals(target))) {

@@ -92,6 +92,9 @@ final class SemiSyncRules {
     static Verdict checkDecrease(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         int desired = group.desiredAcks();
+        if (group.requiredAcks() > 0 && group.maintenance().overrides().acksSuspended()) {
+            return changeAcks(snapshot, 0, "an adoption or a release is in progress");
+        }
         return desired < group.requiredAcks()
                 ? changeAcks(
                         snapshot,

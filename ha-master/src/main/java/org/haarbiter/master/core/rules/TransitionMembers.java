@@ -8,8 +8,10 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -160,5 +162,12 @@ public final class TransitionMembers {
         String primary = primary();
         SortedSet<String> others = matching(member -> !member.equals(primary) && report(member).electable());
         return others.isEmpty() || !needing(Method.RESTART).contains(primary) ? primary : others.first();
+    }
+
+    /** True if the member, which must have reported, lags on purpose. */
+    public boolean isDelayed(String member) {
+        MemberReport report = report(member);
+        return Stream.concat(report.problems().stream(), report.eligibility().blockers().stream())
+                .anyMatch(problem -> problem.code() == ProblemCode.DELAYED_REPLICA);
     }
 }

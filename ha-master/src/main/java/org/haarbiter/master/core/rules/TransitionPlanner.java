@@ -4,10 +4,8 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationTask.Action;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -133,6 +131,10 @@ public final class TransitionPlanner {
         if (group.requiredAcks() < group.desiredAcks() && !group.replicas().isEmpty()) {
             return waiting("waiting for the replicas to acknowledge commits");
         }
+        SortedSet<String> behind = members.matching(member -> !members.report(member).historyComplete());
+        if (!behind.isEmpty()) {
+            return waiting("waiting for " + behind.first() + " to catch up");
+        }
         return complete("adopted; the primary is " + describe(group.primary())
                 + (primaryPending ? ", which still needs a restart (run 'hactl adopt " + group.name() + "' once clients can follow a switchover)" : ""));
     }
@@ -231,10 +233,7 @@ public final class TransitionPlanner {
     /** Restarts a replica once those restarted before it can serve reads again, and no commit would wait for it. */
     private NextStep restartReplica(String member) {
         for (String earlier : members.matching(name -> transition.restarted().contains(name))) {
-            MemberReport report = members.report(earlier);
-            boolean delayed = Stream.concat(report.problems().stream(), report.eligibility().blockers().stream())
-                    .anyMatch(problem -> problem.code() == ProblemCode.DELAYED_REPLICA);
-            if (!delayed && report.lagMillis() > snapshot.timeouts().readMaxLagMillis()) {
+            if (!members.isDelayed(earlier) && members.report(earlier).lagMillis() > snapshot.timeouts().readMaxLagMillis()) {
                 return waiting("waiting for " + earlier + " to catch up");
             }
         }

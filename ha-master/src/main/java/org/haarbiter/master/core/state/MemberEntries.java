@@ -228,26 +228,26 @@ public final class MemberEntries {
      *
      * @param ownerCluster that cluster's name; empty if these masters may adopt the group again
      * @param epoch the group's highest known epoch. A later adoption continues above it
-     * @param released true if the group was adopted here, at that epoch
+     * @param handedOver true if the group was adopted here, at that epoch
      */
     @LogEntry.Kind("owner-changed")
     public record OwnerChanged(
             String group,
             String ownerCluster,
             long epoch,
-            boolean released,
+            boolean handedOver,
             String actor,
             String reason,
             long timestampMillis)
             implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            if (released ? steadyGroup(state, group, epoch) == null : state.group(group) != null) {
+            if (handedOver ? steadyGroup(state, group, epoch) == null : state.group(group) != null) {
                 return state;
             }
             String description = ownerCluster.isEmpty()
                     ? "no longer managed by another cluster"
-                    : (released ? "released to cluster " : "managed by cluster ") + ownerCluster;
+                    : (handedOver ? "handed over to cluster " : "managed by cluster ") + ownerCluster;
             return state.withOwner(
                     group,
                     ownerCluster,
@@ -255,7 +255,7 @@ public final class MemberEntries {
                     event(
                             index,
                             this,
-                            released ? epoch : 0,
+                            handedOver ? epoch : 0,
                             "owner-changed",
                             actor,
                             description + ": " + reason,

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerPreparer;
@@ -14,6 +15,7 @@ import org.haarbiter.agent.engine.mysql.checks.RequiredSetting;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
 import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
@@ -76,6 +78,21 @@ public final class SqlPreparer implements ServerPreparer {
             }
         }
         return changes;
+    }
+
+    @Override
+    public List<String> connectedReplicas(Duration timeout) throws EngineException {
+        long deadline = System.nanoTime() + timeout.toNanos();
+        try (MysqlConnection session = local.openSession(deadline)) {
+            // The agent's MySQL account lacks PROCESS, and MariaDB's performance schema is off by default.
+            String sql = local.dialect() == SqlDialect.MYSQL
+                    ? "SELECT PROCESSLIST_HOST FROM performance_schema.threads WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%'"
+                    : "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump'";
+            QueryResult threads = session.run(sql, deadline).get(0);
+            return IntStream.range(0, threads.size()).mapToObj(row -> threads.text(row, 0)).toList();
+        } catch (MysqlException e) {
+            throw new EngineException("listing the server's replicas: " + e.getMessage(), e);
+        }
     }
 
     private SqlAdoptionPlan adoptionPlan(SqlServerState server) throws EngineException {

@@ -23,14 +23,15 @@ import org.haarbiter.cli.command.Hactl;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.AdoptionMode;
-import org.haarbiter.master.core.observed.ReceivedReport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** {@code hactl adopt} and {@code hactl release} with real masters and agents. Servers and DNS are in memory. */
-class AdoptReleaseTest {
+@Tag("servers")
+class AdoptReleaseIT {
 
     @TempDir
     Path directory;
@@ -100,6 +101,20 @@ class AdoptReleaseTest {
         assertRestored();
     }
 
+    @Test
+    void limitsConcurrencyAndChangesNothingIfAnyGroupIsRejected() throws Exception {
+        arbiter.startAgentsOf("shop", "x", "y", "z");
+        arbiter.server("z").setPartitioned(true);
+        startGroup("a", "b", "c");
+        assertThat(hactl(ExitCode.REJECTED, "adopt", "--all", "--yes")).contains("shop: z does not replicate from x");
+        assertThat(arbiter.server("b").preparer().applied()).isEmpty();
+
+        arbiter.server("z").setPartitioned(false);
+        awaitReport("z", MemberReport::receiving);
+        assertThat(hactl(0, "adopt", "--all", "--yes", "--concurrency", "1")).containsSubsequence("orders: adopted;", "shop: restarting", "shop: adopted;");
+        assertThat(hactl(0, "release", "--all", "--yes")).containsSubsequence("shop: restarting", "orders: released; the primary is a");
+    }
+
     private void assertRestored() throws InterruptedException {
         assertThat(arbiter.server("a").write("after the release", 10)).isTrue();
         arbiter.servers.forEach((name, server) -> {
@@ -123,10 +138,7 @@ class AdoptReleaseTest {
 
     private void awaitReport(String member, Predicate<MemberReport> expected) {
         arbiter.await("a report of " + member, () -> arbiter.master(arbiter.awaitLeader()).loop()
-                .query(core -> {
-                    ReceivedReport last = core.reportsOf(MemoryArbiter.GROUP).get(member);
-                    return last != null && expected.test(last.report());
-                })
+                .query(core -> core.groups().stream().map(group -> core.reportsOf(group).get(member)).anyMatch(last -> last != null && expected.test(last.report())))
                 .join());
     }
 
