@@ -118,12 +118,17 @@ abstract class ChildServer implements DatabaseServer {
 
     @Override
     public void start() throws IOException {
+        initialize();
+        process.start();
+    }
+
+    /** Creates the data directory and the configuration file, unless the directory exists. */
+    public void initialize() throws IOException {
         if (!Files.isDirectory(dataDir())) {
             Files.createDirectories(spec.directory());
             createDataDir();
             Files.writeString(configuration(spec), configuration(), StandardCharsets.UTF_8);
         }
-        process.start();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package org.haarbiter.testkit;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -36,4 +37,7 @@ public interface SqlServer extends DatabaseServer {
      * value is NULL.
      */
     String queryAsRoot(String query) throws SQLException;
+
+    /** Creates the data directory and {@code server.cnf} beside it, which a test may edit before the first start. */
+    void initialize() throws IOException;
 }

@@ -114,7 +114,7 @@ public final class TestAgents {
     }
 
     /** Writes the configuration of a database server's agent. {@code number} is the member's position in its group, from 1. */
-    ChildProcess configure(String groupName, int number, DatabaseServer server, TestClusterSpec.Engine engine)
+    public ChildProcess configure(String groupName, int number, DatabaseServer server, TestClusterSpec.Engine engine)
             throws IOException {
         Path directory = Files.createDirectories(processes.directory(server.name()));
         Path credentials = directory.resolve("credentials.yaml");

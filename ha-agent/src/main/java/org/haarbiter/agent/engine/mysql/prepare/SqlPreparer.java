@@ -118,10 +118,10 @@ public final class SqlPreparer implements ServerPreparer {
         ChannelOptions.toRestore(server, channel, stored).forEach((name, value) -> changes.add(new ServerChange(
                 server.translate(name), channel.getOrDefault(name, ""), value, Method.ONLINE, SqlReleasePlan.CHANNEL_STAGE, "")));
         changes.sort(Comparator.comparingInt(ServerChange::stage));
-        if (stored.has(SqlOriginals.CONFIG)) {
+        if (stored.values().containsKey(SqlOriginals.CONFIG)) {
+            changes.addAll(0, plan.restarts());
             List<String> remaining = plan.remainingConfigLines();
             if (!isInstalled(remaining)) {
-                changes.addAll(0, plan.restarts());
                 changes.add(new ServerChange(SqlAdoptionPlan.CONFIG_FILE.setting(), SqlAdoptionPlan.CONFIG_FILE.desired(), "", Method.CONFIG_FILE, 0,
                         remaining.isEmpty() ? "" : String.join(", ", remaining) + " stays unless the server returns to its original role."));
             }
@@ -163,7 +163,7 @@ public final class SqlPreparer implements ServerPreparer {
                 originals.recordAll(server, session, deadline);
                 install(managedLines(server), session, deadline);
                 local.setConfigInstalled(true);
-            } else if (purpose == Purpose.RELEASE && originals.read().has(SqlOriginals.CONFIG)) {
+            } else if (purpose == Purpose.RELEASE && originals.read().values().containsKey(SqlOriginals.CONFIG)) {
                 install(new SqlReleasePlan(server, originals.read()).remainingConfigLines(), session, deadline);
                 local.setConfigInstalled(false);
             }

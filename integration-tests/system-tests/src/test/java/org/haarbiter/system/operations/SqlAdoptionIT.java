@@ -1,0 +1,288 @@
+package org.haarbiter.system.operations;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.haarbiter.agent.engine.mysql.client.SqlAccounts;
+import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.system.MysqlVersions;
+import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.MariadbServer;
+import org.haarbiter.testkit.MysqlServer;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.ServerSpec;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.HactlRunner;
+import org.haarbiter.testkit.cluster.TestCluster;
+import org.haarbiter.testkit.cluster.TestClusterSpec;
+import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Adopts and releases running groups that have their vendors' default settings, while a client writes. */
+@Tag("servers")
+class SqlAdoptionIT {
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+
+    /** The lines of the testkit's configuration that prepare a server for the arbiter. */
+    private static final Pattern PREPARED = Pattern.compile("(binlog_format|log_\\w+_updates|gtid_|enforce_gtid|sync_|innodb_flush|"
+            + "(super_)?read_only|offline_mode|skip_\\w+_start|rpl_semi|init_rpl|\\w+_net_timeout|event_sch|plugin_load|"
+            + "replica_parallel|performance_schema_error_size).*");
+
+    private static final Pattern POSITION = Pattern.compile("gtid_(.*_pos|binlog_state|executed|purged|owned)");
+    private static final Pattern CHANNEL_OPTION = Pattern.compile("(?i).*(_Host|_User|Retry|Retry_Count|_SSL_.*|Using_Gtid|Auto_Position|public_key|_Running|heartbeat_period)");
+
+    @RegisterExtension
+    static final SharedResources RESOURCES = new SharedResources("sql-adoption");
+
+    private static TestCluster cluster;
+
+    private final List<SqlServer> servers = new ArrayList<>();
+    private String group = "";
+    private boolean mysql;
+
+    @BeforeAll
+    static void startMaster() throws Exception {
+        cluster = RESOURCES.add(TestCluster.open(new TestClusterSpec(
+                Engine.REDIS, 2, RESOURCES.workDir(), false, 1, "wan", "lossless", "adoption: manual\n")));
+    }
+
+    @AfterEach
+    void stopGroup() throws IOException {
+        for (SqlServer server : servers) {
+            server.close();
+        }
+    }
+
+    @Test
+    void mariadbIsRestoredAfterFailover() throws Exception {
+        startGroup("maria", 1, Engine.MARIADB, MariadbServer::new, List.of("", "", "skip_log_bin"));
+        primary().executeAsRoot("SET GLOBAL event_scheduler=ON", "SET GLOBAL rpl_semi_sync_master_timeout=300", "SET GLOBAL rpl_semi_sync_master_enabled=ON");
+        servers.get(1).executeAsRoot("STOP SLAVE", "SET GLOBAL rpl_semi_sync_slave_enabled=ON", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos", "START SLAVE");
+        servers.get(2).executeAsRoot("SET GLOBAL long_query_time=3");
+        List<Map<String, String>> before = snapshots();
+        try (WriteWorkload writer = startAgentsAndWriter()) {
+            transition("adopt", writer);
+            failOver(writer);
+            transition("release", writer);
+            assertRestored(before);
+            assertNothingLost(writer, primary());
+        }
+    }
+
+    @Test
+    void mysql80WithoutGtidsIsRestoredAfterFailover() throws Exception {
+        var program = MysqlVersions.assume80();
+        startGroup("my", 2, Engine.MYSQL, spec -> new MysqlServer(spec, program), List.of("", "super_read_only=ON", "binlog_format=MIXED"));
+        primary().executeAsRoot("SET PERSIST read_only=OFF", "SET PERSIST sync_binlog=0", "CREATE TABLE app.legacy (id INT) ENGINE=MyISAM");
+        List<Map<String, String>> before = snapshots();
+        try (WriteWorkload writer = startAgentsAndWriter()) {
+            primary().executeAsRoot("SET GLOBAL enforce_gtid_consistency=WARN", "BEGIN", "INSERT INTO app.ticks VALUES ()",
+                    "INSERT INTO app.legacy VALUES (1)", "COMMIT", "DROP TABLE app.legacy", "SET GLOBAL enforce_gtid_consistency=OFF");
+            assertThat(HactlRunner.capture(cluster, "adopt", group, "--yes").toString()).contains("would fail with GTIDs");
+            assertThat(primary().queryAsRoot("SELECT @@enforce_gtid_consistency")).isEqualTo("WARN");
+            primary().executeAsRoot("TRUNCATE performance_schema.events_errors_summary_global_by_error");
+
+            transition("adopt", writer);
+            failOver(writer);
+            transition("release", writer);
+            assertRestored(before);
+            assertNothingLost(writer, primary());
+        }
+    }
+
+    @Test
+    void releaseWithAnotherPrimaryKeepsRolesAndOperatorsChanges() throws Exception {
+        startGroup("moved", 3, Engine.MARIADB, MariadbServer::new, List.of("", "skip_log_bin", "skip_log_bin"));
+        SqlServer original = primary();
+        try (WriteWorkload writer = startAgentsAndWriter()) {
+            transition("adopt", writer);
+            SqlServer successor = awaitSteady();
+            assertThat(successor).isNotSameAs(original);
+            successor.executeAsRoot("SET GLOBAL sync_relay_log=77");
+
+            transition("release", writer, "--no-switchover");
+
+            assertThat(snapshot(successor)).containsEntry("sync_relay_log", "77").containsEntry("sync_binlog", "0")
+                    .containsEntry("rpl_semi_sync_master_enabled", "OFF").containsEntry("arbiter.cnf", "log_bin=binlog");
+            assertThat(snapshot(original)).containsEntry("read_only", "ON").containsEntry("arbiter.cnf", "read_only=ON");
+            assertThat(successor.queryAsRoot("SELECT COUNT(*) FROM app.ticks")).as("runs of an event whose scheduler was off").isEqualTo("0");
+            assertNothingLost(writer, successor);
+        }
+    }
+
+    private SqlServer primary() {
+        return servers.get(0);
+    }
+
+    /** Starts three servers that replicate by file and position, with their own account. */
+    private void startGroup(String name, int number, Engine engine, Function<ServerSpec, SqlServer> factory, List<String> settings) throws Exception {
+        group = name;
+        mysql = engine == Engine.MYSQL;
+        for (int i = 1; i <= settings.size(); i++) {
+            SqlServer server = factory.apply(ServerSpec.of(name + "-" + i, new HostPort("127.0." + (100 + number) + "." + i, 13_306), i, RESOURCES.workDir()));
+            servers.add(server);
+            server.initialize();
+            Path config = server.dataDir().resolveSibling("server.cnf");
+            List<String> lines = new ArrayList<>(Files.readAllLines(config));
+            lines.removeIf(PREPARED.asMatchPredicate());
+            lines.replaceAll(line -> line.startsWith("log_bin=") ? "log_bin=orders-bin" : line);
+            lines.add(settings.get(i - 1));
+            lines.add("!include " + Files.writeString(arbiterConfig(server), "").toAbsolutePath());
+            Files.write(config, lines);
+            server.start();
+            cluster.agents().configure(name, i, server, engine);
+            Files.writeString(cluster.agents().configFile(server.name()),
+                    "  manage-events: true\n  configure-command: \"(echo '[mysqld]'; cat) > " + arbiterConfig(server) + "\"\n", StandardOpenOption.APPEND);
+        }
+        for (SqlServer server : servers) {
+            server.awaitReady(TIMEOUT);
+        }
+        // The privileges that 'ha-agent join' grants, for the testkit's accounts.
+        primary().executeAsRoot(SqlAccounts.create(mysql ? SqlDialect.MYSQL : SqlDialect.MARIADB, primary().queryAsRoot("SELECT @@version"),
+                        new Credentials(TestAccount.AGENT.user(), "unused"), new Credentials(TestAccount.REPLICATION.user(), "unused"))
+                .stream().filter(sql -> sql.startsWith("GRANT")).map(sql -> sql.replace("localhost", "%")).toArray(String[]::new));
+        primary().executeAsRoot(
+                "CREATE USER own IDENTIFIED BY 'own-secret'",
+                "GRANT REPLICATION SLAVE ON *.* TO own",
+                "CREATE TABLE app.ticks (id BIGINT AUTO_INCREMENT PRIMARY KEY)",
+                "CREATE EVENT app.dormant ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM app.writes",
+                "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.ticks VALUES ()");
+        for (SqlServer replica : servers.subList(1, servers.size())) {
+            replica.executeAsRoot("CHANGE MASTER TO MASTER_HOST='" + primary().address().host() + "', MASTER_PORT=" + primary().address().port()
+                    + ", MASTER_USER='own', MASTER_PASSWORD='own-secret', MASTER_LOG_FILE='orders-bin.000001', MASTER_LOG_POS=4, "
+                    + (mysql ? "MASTER_SSL=1" : "MASTER_USE_GTID=no"), "START REPLICA");
+            Polling.await(replica + " has the events", TIMEOUT).until(() -> replica.queryAsRoot("SELECT COUNT(*) FROM information_schema.EVENTS").equals("2"));
+        }
+    }
+
+    private static Path arbiterConfig(SqlServer server) {
+        return server.dataDir().resolveSibling("arbiter.cnf");
+    }
+
+    private WriteWorkload startAgentsAndWriter() throws IOException {
+        for (SqlServer server : servers) {
+            cluster.agent(server.name()).start();
+        }
+        cluster.api().await(group, "is observed", TIMEOUT, view -> view.members().size() == 3 && view.primary().equals(primary().name()));
+        // A client that tried each member would write to the replicas, which are writable.
+        WriteWorkload writer = WriteWorkload.start(new WriteWorkload.AnyMember(servers.stream().map(SqlServer::address).toList()), WriteWorkload.Config.of(1, 50).withLongTimeouts());
+        writer.awaitAcknowledgedBy(primary().address(), TIMEOUT);
+        return writer;
+    }
+
+    private void transition(String command, WriteWorkload writer, String... options) throws Exception {
+        long start = System.nanoTime();
+        CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes"), Stream.of(options)).toArray(String[]::new));
+        System.out.println(output.out());
+        assertThat(output.exitCode()).as(output.toString()).isZero();
+        writer.awaitAcknowledged(writer.history().acks().size() + 10, TIMEOUT);
+        System.out.println("longest write gap of " + command + ": " + writer.history().between(start, System.nanoTime()).maxGapMillis() + " ms");
+    }
+
+    private SqlServer awaitSteady() {
+        String name = cluster.api().awaitSteady(group, TIMEOUT);
+        return servers.stream().filter(server -> server.name().equals(name)).findFirst().orElseThrow();
+    }
+
+    private void failOver(WriteWorkload writer) throws Exception {
+        SqlServer failed = awaitSteady();
+        awaitTick(failed);
+        System.out.println(HactlRunner.capture(cluster, "check", group).out());
+        // Without a commit in flight, so that the server can rejoin without a rebuild.
+        try (Connection root = failed.connectAsRoot(); Statement statement = root.createStatement()) {
+            statement.execute("LOCK TABLES app.writes READ, app.ticks READ");
+            failed.kill9();
+        }
+        cluster.api().await(group, "has failed over", TIMEOUT, view -> !view.primary().equals(failed.name()));
+        failed.restart();
+        SqlServer successor = awaitSteady();
+        writer.awaitAcknowledgedBy(successor.address(), TIMEOUT);
+        awaitTick(successor);
+    }
+
+    private static void awaitTick(SqlServer server) throws SQLException {
+        String query = "SELECT COUNT(*) FROM app.ticks";
+        String before = server.queryAsRoot(query);
+        Polling.await("the event runs on " + server, TIMEOUT).until(() -> !server.queryAsRoot(query).equals(before));
+    }
+
+    private void assertRestored(List<Map<String, String>> before) throws Exception {
+        List<Map<String, String>> after = snapshots();
+        for (int i = 0; i < servers.size(); i++) {
+            Map<String, String> changed = new TreeMap<>(after.get(i));
+            changed.entrySet().removeAll(before.get(i).entrySet());
+            assertThat(changed).as("changes of " + servers.get(i)).isEmpty();
+            assertThat(after.get(i)).hasSameSizeAs(before.get(i));
+            assertThat(servers.get(i).dataDir()).isDirectoryNotContaining("glob:**/.ha-arbiter*");
+        }
+        awaitTick(primary());
+    }
+
+    private void assertNothingLost(WriteWorkload writer, SqlServer primary) {
+        assertThat(writer.lastServer()).contains(primary.address());
+        writer.close();
+        for (SqlServer server : servers) {
+            Polling.await(server + " has every write", TIMEOUT).until(() -> writer.findLostWrites(server).isEmpty());
+        }
+    }
+
+    private List<Map<String, String>> snapshots() {
+        return servers.stream()
+                .map(server -> Polling.await(server + " is not connecting", TIMEOUT)
+                        .until(() -> snapshot(server), values -> !values.containsValue("Connecting") && !values.containsValue("Preparing")))
+                .toList();
+    }
+
+    /** The server's variables, plugins, channel options and installed configuration. */
+    private Map<String, String> snapshot(SqlServer server) throws SQLException, IOException {
+        Map<String, String> values = new TreeMap<>();
+        values.put("arbiter.cnf", Files.readString(arbiterConfig(server)).replace("[mysqld]", "").strip());
+        List<String> queries = new ArrayList<>(List.of("SHOW GLOBAL VARIABLES", "SHOW PLUGINS"));
+        if (mysql) {
+            queries.add("SELECT CONCAT('persisted ', VARIABLE_NAME), VARIABLE_VALUE FROM performance_schema.persisted_variables");
+        }
+        try (Connection root = server.connectAsRoot(); Statement statement = root.createStatement()) {
+            for (String query : queries) {
+                try (ResultSet rows = statement.executeQuery(query)) {
+                    while (rows.next()) {
+                        values.put(rows.getString(1), rows.getString(2));
+                    }
+                }
+            }
+            try (ResultSet status = statement.executeQuery(mysql ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS")) {
+                int columns = status.next() ? status.getMetaData().getColumnCount() : 0;
+                for (int i = 1; i <= columns; i++) {
+                    if (CHANNEL_OPTION.matcher(status.getMetaData().getColumnLabel(i)).matches()) {
+                        values.put(status.getMetaData().getColumnLabel(i), status.getString(i));
+                    }
+                }
+            }
+        }
+        values.keySet().removeIf(POSITION.asMatchPredicate());
+        return values;
+    }
+}
