@@ -105,6 +105,11 @@ public final class DiskCanary implements AutoCloseable {
                     write();
                     everSucceeded = true;
                 } else {
+                    if (everSucceeded) {
+                        // The server was released.
+                        Files.deleteIfExists(file);
+                        everSucceeded = false;
+                    }
                     directory.getFileSystem().provider().checkAccess(directory, AccessMode.WRITE);
                 }
                 unavailable = null;

@@ -14,7 +14,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -24,13 +31,13 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.system.MysqlVersions;
 import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.Jdbc;
 import org.haarbiter.testkit.MariadbServer;
 import org.haarbiter.testkit.MysqlServer;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
-import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -84,7 +91,7 @@ class SqlAdoptionIT {
         servers.get(1).executeAsRoot("STOP SLAVE", "SET GLOBAL rpl_semi_sync_slave_enabled=ON", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos", "START SLAVE");
         servers.get(2).executeAsRoot("SET GLOBAL long_query_time=3");
         List<Map<String, String>> before = snapshots();
-        try (WriteWorkload writer = startAgentsAndWriter()) {
+        try (StickyWriter writer = startAgentsAndWriter()) {
             transition("adopt", writer);
             failOver(writer);
             transition("release", writer);
@@ -99,7 +106,7 @@ class SqlAdoptionIT {
         startGroup("my", 2, Engine.MYSQL, spec -> new MysqlServer(spec, program), List.of("", "super_read_only=ON", "binlog_format=MIXED"));
         primary().executeAsRoot("SET PERSIST read_only=OFF", "SET PERSIST sync_binlog=0", "CREATE TABLE app.legacy (id INT) ENGINE=MyISAM");
         List<Map<String, String>> before = snapshots();
-        try (WriteWorkload writer = startAgentsAndWriter()) {
+        try (StickyWriter writer = startAgentsAndWriter()) {
             primary().executeAsRoot("SET GLOBAL enforce_gtid_consistency=WARN", "BEGIN", "INSERT INTO app.ticks VALUES ()",
                     "INSERT INTO app.legacy VALUES (1)", "COMMIT", "DROP TABLE app.legacy", "SET GLOBAL enforce_gtid_consistency=OFF");
             assertThat(HactlRunner.capture(cluster, "adopt", group, "--yes").toString()).contains("would fail with GTIDs");
@@ -118,7 +125,7 @@ class SqlAdoptionIT {
     void releaseWithAnotherPrimaryKeepsRolesAndOperatorsChanges() throws Exception {
         startGroup("moved", 3, Engine.MARIADB, MariadbServer::new, List.of("", "skip_log_bin", "skip_log_bin"));
         SqlServer original = primary();
-        try (WriteWorkload writer = startAgentsAndWriter()) {
+        try (StickyWriter writer = startAgentsAndWriter()) {
             transition("adopt", writer);
             SqlServer successor = awaitSteady();
             assertThat(successor).isNotSameAs(original);
@@ -183,24 +190,23 @@ class SqlAdoptionIT {
         return server.dataDir().resolveSibling("arbiter.cnf");
     }
 
-    private WriteWorkload startAgentsAndWriter() throws IOException {
+    private StickyWriter startAgentsAndWriter() throws IOException {
         for (SqlServer server : servers) {
             cluster.agent(server.name()).start();
         }
         cluster.api().await(group, "is observed", TIMEOUT, view -> view.members().size() == 3 && view.primary().equals(primary().name()));
-        // A client that tried each member would write to the replicas, which are writable.
-        WriteWorkload writer = WriteWorkload.start(new WriteWorkload.AnyMember(servers.stream().map(SqlServer::address).toList()), WriteWorkload.Config.of(1, 50).withLongTimeouts());
-        writer.awaitAcknowledgedBy(primary().address(), TIMEOUT);
+        StickyWriter writer = new StickyWriter();
+        writer.awaitWrite();
         return writer;
     }
 
-    private void transition(String command, WriteWorkload writer, String... options) throws Exception {
-        long start = System.nanoTime();
+    private void transition(String command, StickyWriter writer, String... options) throws Exception {
+        writer.maxGapMillis.set(0);
         CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes"), Stream.of(options)).toArray(String[]::new));
         System.out.println(output.out());
         assertThat(output.exitCode()).as(output.toString()).isZero();
-        writer.awaitAcknowledged(writer.history().acks().size() + 10, TIMEOUT);
-        System.out.println("longest write gap of " + command + ": " + writer.history().between(start, System.nanoTime()).maxGapMillis() + " ms");
+        writer.awaitWrite();
+        System.out.println("longest write gap of " + command + ": " + writer.maxGapMillis + " ms");
     }
 
     private SqlServer awaitSteady() {
@@ -208,7 +214,7 @@ class SqlAdoptionIT {
         return servers.stream().filter(server -> server.name().equals(name)).findFirst().orElseThrow();
     }
 
-    private void failOver(WriteWorkload writer) throws Exception {
+    private void failOver(StickyWriter writer) throws Exception {
         SqlServer failed = awaitSteady();
         awaitTick(failed);
         System.out.println(HactlRunner.capture(cluster, "check", group).out());
@@ -220,7 +226,7 @@ class SqlAdoptionIT {
         cluster.api().await(group, "has failed over", TIMEOUT, view -> !view.primary().equals(failed.name()));
         failed.restart();
         SqlServer successor = awaitSteady();
-        writer.awaitAcknowledgedBy(successor.address(), TIMEOUT);
+        writer.awaitWrite();
         awaitTick(successor);
     }
 
@@ -237,16 +243,17 @@ class SqlAdoptionIT {
             changed.entrySet().removeAll(before.get(i).entrySet());
             assertThat(changed).as("changes of " + servers.get(i)).isEmpty();
             assertThat(after.get(i)).hasSameSizeAs(before.get(i));
-            assertThat(servers.get(i).dataDir()).isDirectoryNotContaining("glob:**/.ha-arbiter*");
+            Path data = servers.get(i).dataDir();
+            Polling.await("the agent's files are gone", TIMEOUT).untilAsserted(() -> assertThat(data).isDirectoryNotContaining("glob:**/.ha-arbiter*"));
         }
         awaitTick(primary());
     }
 
-    private void assertNothingLost(WriteWorkload writer, SqlServer primary) {
-        assertThat(writer.lastServer()).contains(primary.address());
+    private void assertNothingLost(StickyWriter writer, SqlServer primary) {
+        assertThat(servers.get(writer.target)).isSameAs(primary);
         writer.close();
         for (SqlServer server : servers) {
-            Polling.await(server + " has every write", TIMEOUT).until(() -> writer.findLostWrites(server).isEmpty());
+            Polling.await(server + " has every write", TIMEOUT).until(() -> server.queryAsRoot("SELECT COUNT(*) FROM app.writes WHERE id IN (" + String.join(",", writer.acknowledged) + ")").equals(String.valueOf(writer.acknowledged.size())));
         }
     }
 
@@ -284,5 +291,43 @@ class SqlAdoptionIT {
         }
         values.keySet().removeIf(POSITION.asMatchPredicate());
         return values;
+    }
+
+    /** Tries the next member only after an error. The testkit's workload would also write to the replicas while they are writable. */
+    private final class StickyWriter implements AutoCloseable {
+        final Queue<String> acknowledged = new ConcurrentLinkedQueue<>();
+        final AtomicLong maxGapMillis = new AtomicLong();
+        volatile int target;
+
+        private final ScheduledExecutorService executor = Executors.newSingleThreadScheduledExecutor();
+        private long nextId = 1;
+        private long lastNanos = System.nanoTime();
+        private final Future<?> task = executor.scheduleWithFixedDelay(this::write, 0, 30, TimeUnit.MILLISECONDS);
+
+        private void write() {
+            String id = String.valueOf(nextId++);
+            try (Connection connection = Jdbc.connect(servers.get(target).url(TestAccount.APPLICATION)); Statement statement = connection.createStatement()) {
+                statement.execute("INSERT INTO app.writes VALUES (" + id + ")");
+                long now = System.nanoTime();
+                if (now - lastNanos > 600_000_000) System.out.println("GAP " + (now - lastNanos) / 1_000_000 + " until " + java.time.Instant.now());
+                maxGapMillis.accumulateAndGet((now - lastNanos) / 1_000_000, Math::max);
+                lastNanos = now;
+                acknowledged.add(id);
+            } catch (SQLException e) {
+                target = (target + 1) % servers.size();
+            }
+        }
+
+        void awaitWrite() {
+            int before = acknowledged.size();
+            Polling.await("a write is acknowledged", TIMEOUT).until(() -> acknowledged.size() > before);
+        }
+
+        @Override
+        public void close() {
+            task.cancel(false);
+            executor.shutdown();
+            Polling.await("the writer has stopped", TIMEOUT).until(executor::isTerminated);
+        }
     }
 }
