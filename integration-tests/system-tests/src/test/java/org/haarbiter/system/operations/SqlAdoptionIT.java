@@ -52,7 +52,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Adopts and releases running groups that have their vendors' default settings, while a client writes. */
 @Tag("servers")
 class SqlAdoptionIT {
-    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     /** The lines of the testkit's configuration that prepare a server for the arbiter. */
     private static final Pattern PREPARED = Pattern.compile("(binlog_format|log_\\w+_updates|gtid_|enforce_gtid|sync_|innodb_flush|"
@@ -74,7 +74,7 @@ class SqlAdoptionIT {
     @BeforeAll
     static void startMaster() throws Exception {
         cluster = RESOURCES.add(TestCluster.open(new TestClusterSpec(
-                Engine.REDIS, 2, RESOURCES.workDir(), false, 1, "wan", "lossless", "adoption: manual\n")));
+                Engine.REDIS, 2, RESOURCES.workDir(), false, 1, "wan", "bounded", "adoption: manual\n")));
     }
 
     @AfterEach

@@ -46,6 +46,7 @@ public final class MysqlConnection implements AutoCloseable {
     private static final int MORE_RESULTS = 0x8;
     private static final int MAX_PACKET_BYTES = 0xffffff;
     private static final byte COM_QUERY = 3;
+    private static final byte COM_QUIT = 1;
 
     /** The client error code for an unsupported authentication plugin. */
     public static final int UNKNOWN_PLUGIN = 2059;
@@ -255,6 +256,12 @@ public final class MysqlConnection implements AutoCloseable {
         write(packet);
         // After the write, so that the server works while the line is logged.
         changeLog.onSent(sql);
+    }
+
+    /** Ends an idle session, so that the server does not log an aborted connection. Call {@link #close} next. */
+    public void quit() throws MysqlException {
+        sequence = 0;
+        write(new byte[] {COM_QUIT});
     }
 
     /** Waits for the results: one for each statement sent, empty for those without rows. */

@@ -52,6 +52,7 @@ public final class SqlPreparer implements ServerPreparer {
                 throw new EngineException(rejection);
             }
             task.run(SqlServerState.read(session, deadline), session, deadline);
+            session.quit();
         } catch (MysqlException e) {
             throw new EngineException(operation + ": " + e.getMessage(), e);
         }
