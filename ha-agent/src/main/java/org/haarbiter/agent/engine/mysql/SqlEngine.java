@@ -363,7 +363,14 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         recordOriginals();
         long deadline = System.nanoTime() + timeout.toNanos();
         removeExternalChannel(deadline);
-        replicateFrom(request, Duration.ofNanos(deadline - System.nanoTime()));
+        if (!local.shutdownLock().tryLock()) {
+            throw new EngineException("replicating from " + request.source() + ": the server is being restarted");
+        }
+        try {
+            replicateFrom(request, Duration.ofNanos(deadline - System.nanoTime()));
+        } finally {
+            local.shutdownLock().unlock();
+        }
     }
 
     private boolean removeExternalChannel(long deadline) throws EngineException {

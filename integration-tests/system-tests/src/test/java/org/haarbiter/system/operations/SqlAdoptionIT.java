@@ -202,7 +202,7 @@ class SqlAdoptionIT {
 
     private void transition(String command, StickyWriter writer, String... options) throws Exception {
         writer.maxGapMillis.set(0);
-        CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes"), Stream.of(options)).toArray(String[]::new));
+        CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes").flatMap(a -> a.equals("adopt") ? Stream.of(a, "--ignore-unmanaged-replicas") : Stream.of(a)), Stream.of(options)).toArray(String[]::new));
         System.out.println(output.out());
         assertThat(output.exitCode()).as(output.toString()).isZero();
         writer.awaitWrite();

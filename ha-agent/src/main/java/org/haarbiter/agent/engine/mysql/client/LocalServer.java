@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.mysql.client;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.security.GeneralSecurityException;
+import java.util.concurrent.locks.ReentrantLock;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
 import org.haarbiter.agent.engine.probe.ServerProbe;
@@ -25,6 +26,7 @@ public final class LocalServer {
     private final ConnectionReset connectionReset;
     private final ExitHandler exitHandler;
     private final ServerMonitor<ServerProcess> monitor;
+    private final ReentrantLock shutdownLock = new ReentrantLock();
     private volatile boolean adopted;
     private volatile boolean configInstalled;
 
@@ -79,6 +81,11 @@ public final class LocalServer {
      */
     public ServerProcess process() throws EngineException {
         return monitor.requireAlive();
+    }
+
+    /** Keeps a planned shutdown and a repoint apart: MySQL 8.0 can hang if it is stopped during START REPLICA. */
+    public ReentrantLock shutdownLock() {
+        return shutdownLock;
     }
 
     public void markAdopted() {

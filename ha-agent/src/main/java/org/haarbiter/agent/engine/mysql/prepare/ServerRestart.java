@@ -73,9 +73,14 @@ final class ServerRestart {
         ServerCommands commands = local.settings().rebuild().commands();
         if (local.isRunning()) {
             LOG.info("changing the server: restarting it");
-            commands.stop(deadline);
-            while (local.isRunning()) {
-                OnlineChanges.pause("the server has stopped", deadline);
+            local.shutdownLock().lock();
+            try {
+                commands.stop(deadline);
+                while (local.isRunning()) {
+                    OnlineChanges.pause("the server has stopped", deadline);
+                }
+            } finally {
+                local.shutdownLock().unlock();
             }
         }
         commands.start(deadline);
