@@ -23,8 +23,6 @@
     <dependency><groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId></dependency>
     <dependency><groupId>org.snakeyaml</groupId><artifactId>snakeyaml-engine</artifactId></dependency>
     <dependency><groupId>com.github.freva</groupId><artifactId>ascii-table</artifactId></dependency>
-    <!-- The client for 'import sentinel'. -->
-    <dependency><groupId>redis.clients</groupId><artifactId>jedis</artifactId></dependency>
     <!-- Without a binding, SLF4J prints a warning on standard error. -->
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>runtime</scope></dependency>
     <!-- The tests call a real admin server with a real arbiter. -->

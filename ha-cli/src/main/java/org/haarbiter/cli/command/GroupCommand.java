@@ -116,7 +116,7 @@ final class GroupCommand extends ParentCommand {
                 "Deletes a decommissioned group. It is removed from hactl status, alerts and DNS. Stop"
                         + " its servers and their agents first: while agents send heartbeats, the group would be"
                         + " adopted again. Prompts for confirmation.",
-                "For a group that is not adopted yet, cancels the registration made by hactl import;"
+                "For a group that is not adopted yet, cancels the registration made by hactl group move;"
                         + " the group is then adopted based on what its agents report."
             })
     static final class Forget extends MutatingCommand {

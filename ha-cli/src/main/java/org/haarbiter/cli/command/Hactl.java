@@ -36,7 +36,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
             "0:success",
             "1:rejected by the arbiter, the switch did not end as requested, or DNS records differ (dns diff)",
             "2:invalid command line or settings",
-            "3:no master can be reached, or the server to inspect or import from is unreachable",
+            "3:no master can be reached, or the server to inspect is unreachable",
             "4:masters respond, but there is no leader",
             "5:no such group, member, master, switch or problem code",
             "6:sent, but completion was not confirmed in time",
@@ -96,8 +96,7 @@ public final class Hactl {
                     TrafficClassCommand.class,
                     DnsCommand.class,
                     EndpointCommand.class,
-                    InspectCommand.class,
-                    ImportCommand.class),
+                    InspectCommand.class),
             new Category("Arbiter cluster", MasterCommand.class, TokenCommand.class, CertificateCommand.class, BackupCommand.class),
             new Category("Other commands", HelpCommand.class, VersionCommand.class, CompletionCommand.class));
 

@@ -21,7 +21,6 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.cli.CliEnvironment;
-import org.haarbiter.cli.sentinel.SentinelImport;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.EndpointGroupView;
@@ -232,7 +231,6 @@ class HactlPageTest {
         responses.put("hactl -o json log GROUP", AuditLogView.class);
         responses.put("hactl -o json report", ReportView.class);
         responses.put("hactl -o json master list", MastersView.class);
-        responses.put("hactl -o json import sentinel HOST:PORT", SentinelImport.class);
         responses.put("hactl -o json version", VersionCommand.Report.class);
         responses.put("an error", Hactl.ErrorReport.class);
         responses.put("a command that changes state, accepted or rejected", CommandResult.class);
