@@ -393,6 +393,8 @@ install_prometheus() {
 # Boots this machine's Debian in a container, for the tests of units and packages.
 install_systemd() {
   on_path systemd-nspawn >/dev/null || apt_install systemd-container
+  # The containers share this machine's files, and run Sentinel under Debian's unit.
+  on_path redis-sentinel >/dev/null || apt_install redis-sentinel
 }
 
 # For ioredis and the documentation site.

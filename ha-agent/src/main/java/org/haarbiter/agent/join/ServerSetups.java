@@ -1,6 +1,7 @@
 package org.haarbiter.agent.join;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import org.haarbiter.agent.process.SqlProcessLocator;
@@ -15,7 +16,7 @@ final class ServerSetups {
         List<ListeningProcess> servers = new ArrayList<>();
         for (ProcessHandle handle : ProcessHandle.allProcesses().toList()) {
             int pid = (int) handle.pid();
-            if (SqlProcessLocator.isServer(pid)) {
+            if (SqlProcessLocator.isServer(pid) || RedisServerSetup.isServer(pid)) {
                 servers.add(ListeningProcess.read(pid));
             }
         }
@@ -38,10 +39,10 @@ final class ServerSetups {
 
     /** Logs in as an administrator, and rejects an unsupported server. Changes nothing. */
     static ServerSetup open(ListeningProcess process, HostOptions options) throws IOException, JoinException {
-        return SqlServerSetup.open(process, options);
+        return RedisServerSetup.isServer(process.pid()) ? RedisServerSetup.open(process, options) : SqlServerSetup.open(process, options);
     }
 
     static ConfigInstaller installer(AgentLayout layout, JoinedServer server) {
-        return SqlConfigInstaller.of(layout, server);
+        return server.engine().equals(RedisServerSetup.ENGINE) ? new RedisConfigInstaller(Path.of(server.configTarget().get(0))) : SqlConfigInstaller.of(layout, server);
     }
 }

@@ -4,12 +4,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.Phase;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A Redis group as Sentinel clients see it.
@@ -80,5 +82,43 @@ record SentinelGroup(
                 group.phase() instanceof Phase.Sealing,
                 replicas,
                 failoverBlocker);
+    }
+
+    /**
+     * A group that is not adopted, so that clients can use the masters before an adoption and after a release. Another tool may move the
+     * primary at any time, so only current reports count. The primary is the member that most of them name: a former primary often
+     * restarts writable, and a primary's own agent may be stopped.
+     *
+     * @return null if the reports show no single primary, so that clients ask another Sentinel
+     */
+    static @Nullable SentinelGroup observed(String name, SortedMap<String, ReceivedReport> reports, long heartbeatTimeoutNanos, long nowNanos) {
+        List<MemberReport> members = reports.values().stream().map(ReceivedReport::report).toList();
+        List<MemberReport> running = reports.values().stream()
+                .filter(last -> nowNanos - last.arrivedNanos() < heartbeatTimeoutNanos)
+                .map(ReceivedReport::report)
+                .filter(report -> report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING)
+                .toList();
+        HostPort primary = null;
+        long mostVotes = 0;
+        for (MemberReport member : members) {
+            long votes = running.stream()
+                    .filter(voter -> voter.equals(member) ? voter.writable() : voter.receiving() && member.address().equals(voter.source()))
+                    .count();
+            if (member.source() == null && votes >= mostVotes) {
+                primary = votes == mostVotes ? null : member.address();
+                mostVotes = votes;
+            }
+        }
+        if (primary == null) {
+            return null;
+        }
+        List<Replica> replicas = new ArrayList<>();
+        for (MemberReport member : members) {
+            if (!member.address().equals(primary)) {
+                boolean linkUp = running.contains(member) && member.receiving();
+                replicas.add(new Replica(member.address(), !linkUp, linkUp, member.priority()));
+            }
+        }
+        return new SentinelGroup(name, 0, primary, false, replicas, "the group is not adopted");
     }
 }

@@ -3,10 +3,13 @@ package org.haarbiter.master.sentinel;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -17,7 +20,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Redis groups in this master's applied state. Written by the decision thread, readable by any. Replica reports are
+ * The Redis groups in this master's applied state, and those that it only observes. Written by the decision thread, readable by any. Replica reports are
  * as of the decision thread's last tick.
  */
 public final class SentinelGroups implements SentinelCommandHandler.GroupSource {
@@ -35,6 +38,10 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
     private volatile ClusterState state = ClusterState.empty();
     private volatile Map<String, SortedMap<String, ReceivedReport>> reports = Map.of();
     private volatile Map<String, String> failoverBlockers = Map.of();
+
+    /** The groups whose agents report Redis servers, as of the last evaluation. Confined to the decision thread. */
+    private List<String> reportingGroups = List.of();
+
     private long evaluatedNanos = Long.MIN_VALUE / 2;
 
     /** The last announced primary address of each group. Confined to the decision thread. */
@@ -70,12 +77,15 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Promoting) {
             return;
         }
-        HostPort current = group.primaryMember().address();
-        HostPort previous = announcedPrimaries.put(group.name(), current);
+        announcePrimary(group.name(), group.primaryMember().address());
+    }
+
+    private void announcePrimary(String name, HostPort current) {
+        HostPort previous = announcedPrimaries.put(name, current);
         if (previous != null && !previous.equals(current)) {
             events.accept(
                     SWITCH_CHANNEL,
-                    group.name() + " " + previous.host() + " " + previous.port() + " " + current.host() + " "
+                    name + " " + previous.host() + " " + previous.port() + " " + current.host() + " "
                             + current.port());
         }
     }
@@ -98,25 +108,41 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
                 }
             }
         }
+        if (evaluate) {
+            reportingGroups = arbiter.groups().stream()
+                    .filter(name -> arbiter.reportsOf(name).values().stream().anyMatch(last -> last.report().positionKind() == PositionKind.REPLICATION_OFFSET))
+                    .toList();
+        }
+        List<String> observed = reportingGroups.stream().filter(name -> arbiter.state().group(name) == null).toList();
+        observed.forEach(name -> newReports.put(name, new TreeMap<>(arbiter.reportsOf(name))));
         reports = newReports;
         failoverBlockers = newBlockers;
+        for (String name : observed) {
+            SentinelGroup group = get(name);
+            if (group != null) {
+                announcePrimary(name, group.primary());
+            }
+        }
     }
 
     @Override
     public SortedMap<String, SentinelGroup> all() {
         TreeMap<String, SentinelGroup> all = new TreeMap<>();
-        for (Group group : state.groups().values()) {
-            if (SentinelGroup.isMonitored(group)) {
-                all.put(group.name(), toSentinelGroup(group));
-            }
-        }
+        Stream.concat(state.groups().keySet().stream(), reports.keySet().stream())
+                .distinct()
+                .map(this::get)
+                .filter(Objects::nonNull)
+                .forEach(group -> all.put(group.name(), group));
         return Collections.unmodifiableSortedMap(all);
     }
 
     @Override
     public @Nullable SentinelGroup get(String name) {
         Group group = state.group(name);
-        return group == null || !SentinelGroup.isMonitored(group) ? null : toSentinelGroup(group);
+        if (group == null) {
+            return SentinelGroup.observed(name, reports.getOrDefault(name, Collections.emptySortedMap()), heartbeatTimeoutNanos, ticker.nanos());
+        }
+        return SentinelGroup.isMonitored(group) ? toSentinelGroup(group) : null;
     }
 
     private SentinelGroup toSentinelGroup(Group group) {

@@ -267,6 +267,8 @@ final class ScenarioAgent {
                         ProblemCode.SERVER_MODE_UNSUPPORTED, value.replace('_', ' '), "Stop this agent."));
             case "disk-full" ->
                 problems = List.of(Problem.warning(ProblemCode.DISK_FULL, "The disk of " + value + " is full.", ""));
+            case "sentinel" ->
+                problems = List.of(Problem.warning(ProblemCode.REDIS_SENTINEL_ATTACHED, "A Redis Sentinel at " + value + " monitors this server.", ""));
             case "warning" -> problems = problems(Severity.WARNING, value);
             case "info" -> problems = problems(Severity.INFO, value);
             case "unreachable" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));

@@ -20,7 +20,7 @@ public final class RedisServer extends ChildServer {
     /** The ACL of the agent's account, as listed in {@code docs/tutorials/first-redis-group.md}. */
     public static final String AGENT_ACL = "nocommands resetkeys resetchannels +ping +info +replicaof +client|id"
             + " +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill"
-            + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list";
+            + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list +subscribe &__sentinel__:hello";
 
     /**
      * The ACL line of the default user. Login is disabled, but the user keeps all permissions because Redis replays its

@@ -13,6 +13,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.http.JsonHttpClient;
@@ -34,6 +35,7 @@ public final class ElasticsearchEngine implements Engine {
     private final ElasticsearchHousekeeper housekeeper;
     private final ElasticsearchProbe probe;
     private final ElasticsearchOperations operations;
+    private final ElasticsearchPreparer preparer;
     private volatile @Nullable ExitListener listener;
 
     /**
@@ -48,6 +50,7 @@ public final class ElasticsearchEngine implements Engine {
         this.housekeeper = new ElasticsearchHousekeeper(settings, client);
         this.probe = new ElasticsearchProbe(settings, client, exitHandler, housekeeper);
         this.operations = new ElasticsearchOperations(settings, client, probe, housekeeper, exitHandler);
+        this.preparer = new ElasticsearchPreparer(settings, client);
         exitHandler.onExit(this::onProcessExit);
     }
 
@@ -87,6 +90,17 @@ public final class ElasticsearchEngine implements Engine {
     @Override
     public void markAdopted() {
         probe.markAdopted();
+    }
+
+    @Override
+    public void markReleased() {
+        probe.markReleased();
+        housekeeper.stopComparison();
+    }
+
+    @Override
+    public ServerPreparer preparer() {
+        return preparer;
     }
 
     private static long deadline(Duration timeout) {

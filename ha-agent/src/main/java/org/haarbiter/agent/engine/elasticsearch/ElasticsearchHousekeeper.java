@@ -519,7 +519,9 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         // Store it even if this node's own value is sufficient: the next elected node may have 0 in its file.
         int nodeDefault = setting(stored, "defaults", ElasticsearchClusterState.INITIAL_RECOVERIES)
                 .asInt(0);
-        return ",\"" + ElasticsearchClusterState.INITIAL_RECOVERIES + "\":"
+        // A value that replaces 0 outlasts a release, because no new index could start without it.
+        String copied = nodeDefault > 0 ? ",\"" + ElasticsearchClusterState.COPIED_RECOVERIES + "\":" + nodeDefault : "";
+        return copied + ",\"" + ElasticsearchClusterState.INITIAL_RECOVERIES + "\":"
                 + (nodeDefault > 0 ? nodeDefault : DEFAULT_RECOVERIES);
     }
 

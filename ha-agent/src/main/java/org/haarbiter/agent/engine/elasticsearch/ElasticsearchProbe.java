@@ -128,6 +128,11 @@ final class ElasticsearchProbe implements ServerProbe<ElasticsearchProbe.NodePro
         adopted = true;
     }
 
+    void markReleased() {
+        adopted = false;
+        setSource(null, true);
+    }
+
     /** True if the last probe found no active primary shard, and no agent had released them. */
     boolean shardsHeld() {
         return shardsHeld;

@@ -25,6 +25,7 @@ final class RedisConfigFile {
     private final Path file;
     private final TreeSet<String> accounts = new TreeSet<>();
     private final Map<String, String> lastValues = new TreeMap<>();
+    private final Map<String, String> renamedCommands = new TreeMap<>();
     private String defaultUserAcl = ALL_PERMISSIONS;
     private @Nullable String replicaOf;
     private String appendonly = "no";
@@ -68,6 +69,10 @@ final class RedisConfigFile {
                         defaultUserAcl = account.length > 1 ? account[1] : "";
                     }
                 }
+                case "rename-command" -> {
+                    String[] names = tokens[1].strip().split("\\s+", 2);
+                    renamedCommands.put(unquote(names[0]).toUpperCase(Locale.ROOT), unquote(names[names.length - 1]));
+                }
                 case "aclfile" -> aclFile = path.resolveSibling(value);
                 case "include" -> {
                     if (depth > 0 && !value.contains("*")) {
@@ -90,6 +95,24 @@ final class RedisConfigFile {
     /** The source after a restart, in the format of {@code CONFIG GET replicaof}; empty for a primary. */
     String source() {
         return replicaOf == null || replicaOf.equalsIgnoreCase("no one") ? "" : replicaOf;
+    }
+
+    /** The password of the default account; empty for none. */
+    String requirePass() {
+        return unquote(lastValues.getOrDefault("requirepass", ""));
+    }
+
+    /** The new name of each renamed command; empty for a removed one. */
+    Map<String, String> renamedCommands() {
+        return renamedCommands;
+    }
+
+    /** Removes the quotes, and the escapes of quotes and backslashes. */
+    private static String unquote(String value) {
+        if (!value.matches("\".*\"|'.*'")) {
+            return value;
+        }
+        return value.substring(1, value.length() - 1).replaceAll(value.startsWith("'") ? "\\\\(')" : "\\\\([\"\\\\])", "$1");
     }
 
     /** True if each of these lines is the last one for its directive. */

@@ -61,7 +61,15 @@ public final class AdoptionRule {
             return ObservationRule.check(snapshot);
         }
         String ownerProblem = foreignOwnerReason(snapshot);
-        return ownerProblem != null ? new Block(ownerProblem) : checkUnowned(snapshot);
+        if (ownerProblem != null) {
+            return new Block(ownerProblem);
+        }
+        boolean monitored = snapshot.reports().values().stream()
+                .flatMap(member -> member.report().problems().stream())
+                .anyMatch(problem -> problem.code() == ProblemCode.REDIS_SENTINEL_ATTACHED);
+        return monitored && !isAlreadyManaged(snapshot)
+                ? new Block("not adopted: Redis Sentinel monitors the group, and would fail it over too", ObservationRule.remedy(snapshot))
+                : checkUnowned(snapshot);
     }
 
     /** True if the group is not adopted, and the masters do not try to adopt it. */

@@ -1,6 +1,7 @@
 package org.haarbiter.system.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -10,6 +11,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -19,11 +21,13 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchEngine;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.testkit.ElasticsearchCluster;
 import org.haarbiter.testkit.ElasticsearchNode;
@@ -132,11 +136,26 @@ class ElasticsearchEngineIT {
                         .isEqualTo(fencedIndices.findValues("aliases"));
                 // A drain that outlasts the lease overlaps the fence, and finds nothing left to do.
                 engine.drain(COMMAND_TIMEOUT);
+                assertThatThrownBy(() -> Objects.requireNonNull(engine.preparer()).plan(ServerChange.Purpose.RELEASE, COMMAND_TIMEOUT)).hasMessageContaining("fenced");
                 // This would be rejected if the aliases had stayed writable.
                 engine.promote(new PromoteRequest(2, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);
+                assertReleases(engine, node);
             }
         }
+    }
+
+    private static void assertReleases(Engine engine, ElasticsearchNode node) throws IOException, EngineException {
+        ServerPreparer preparer = Objects.requireNonNull(engine.preparer());
+        putSettings(node, "\"cluster.metadata.ha_arbiter.mismatch\":\"an index is missing\"");
+        JsonNode before = configuration(node);
+        engine.markReleased();
+        preparer.applyOnline(ServerChange.Purpose.RELEASE, 1, COMMAND_TIMEOUT);
+        await(engine, obs -> obs.writable() && !engine.hasAdoptionMarker());
+        assertThat(preparer.plan(ServerChange.Purpose.RELEASE, COMMAND_TIMEOUT)).isEmpty();
+        assertThat(configuration(node).findValues("aliases")).isEqualTo(before.findValues("aliases"));
+        // This node's file has 0 recoveries, so the agent's value must stay.
+        assertThat(configuration(node).toString()).doesNotContain("ha_arbiter").contains("node_initial_primaries_recoveries");
     }
 
     /**

@@ -1,0 +1,122 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.settings.Credentials;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.Connection;
+import redis.clients.jedis.DefaultJedisClientConfig;
+import redis.clients.jedis.DefaultJedisSocketFactory;
+import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.exceptions.JedisConnectionException;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/**
+ * An administrator's connection to the server on this host, for {@code ha-agent join} and {@code leave}. A method throws
+ * {@link EngineException} with a message for the operator if the server rejects it or takes more than 10 s. Not thread-safe.
+ */
+public final class RedisAdminSession implements AutoCloseable {
+    private static final int TIMEOUT_MILLIS = 10_000;
+
+    private final HostPort address;
+    private final Connection connection;
+    private final RedisConfigFile file;
+
+    /** Reads the server's configuration file, and connects at the first command. */
+    public RedisAdminSession(HostPort address, Path configFile) throws IOException {
+        this.address = address;
+        this.file = new RedisConfigFile(configFile);
+        this.connection = new Connection(new DefaultJedisSocketFactory(new HostAndPort(address.host(), address.port()),
+                DefaultJedisClientConfig.builder().timeoutMillis(TIMEOUT_MILLIS).build()));
+    }
+
+    /**
+     * Logs in, rejects a server that the agent cannot manage, and returns its version.
+     *
+     * @param admin null for the file's {@code requirepass}, or for no login without one
+     */
+    public String login(@Nullable Credentials admin) throws EngineException {
+        if (admin != null) {
+            call("AUTH", admin.user(), admin.password());
+        } else if (!file.requirePass().isEmpty()) {
+            call("AUTH", file.requirePass());
+        }
+        ServerInfo.Instance instance = instance();
+        if (!ServerVersion.isAtLeast(instance.version(), 7, 0, 0)) {
+            throw new EngineException("Redis " + instance.version() + " is not supported (must be 7.0 or newer).");
+        }
+        if (instance.clustered()) {
+            throw new EngineException("The server is a node of Redis Cluster, which chooses its own primaries.");
+        }
+        return instance.version();
+    }
+
+    private ServerInfo.Instance instance() throws EngineException {
+        return ServerInfo.parse(RedisConnection.text(call("INFO"))).instance();
+    }
+
+    /** The configuration file that the server reports; empty for none. */
+    public String configFile() throws EngineException {
+        return instance().configFile();
+    }
+
+    /** A setting's current value; empty if the server has no such setting. */
+    public String setting(String name) throws EngineException {
+        return LiveSettings.toMap(call("CONFIG", "GET", name)).getOrDefault(name, "");
+    }
+
+    /** The server's names for those of the agent's commands that it has renamed; empty names for removed commands. */
+    public Map<String, String> renamedCommands() {
+        Map<String, String> names = new TreeMap<>(file.renamedCommands());
+        names.keySet().retainAll(AclRequirements.COMMANDS);
+        return names;
+    }
+
+    /** True if an account of this name exists, and does not have this password. */
+    public boolean isTaken(Credentials account) throws EngineException {
+        List<String> rules = AclRequirements.rulesOf(account.user(), call("ACL", "LIST"));
+        return !rules.isEmpty() && !rules.contains(AclRequirements.passwordRule(account.password()));
+    }
+
+    /** The line for a configuration or ACL file that defines the agent's account. It contains only the password's hash. */
+    public static String accountLine(Credentials agent) {
+        return "user " + agent.user() + " " + AclRequirements.accountRules(AclRequirements.passwordRule(agent.password()));
+    }
+
+    /** Creates the account of {@link #accountLine} until the server restarts. */
+    public void createAccount(Credentials agent) throws EngineException {
+        call("ACL", accountLine(agent).replaceFirst("user", "SETUSER").split(" ", -1));
+    }
+
+    /** Deletes an account, if it exists, until the server restarts. */
+    public void dropAccount(String user) throws EngineException {
+        call("ACL", "DELUSER", user);
+    }
+
+    private Object call(String command, String... arguments) throws EngineException {
+        byte[] name = file.renamedCommands().getOrDefault(command, command).getBytes(StandardCharsets.UTF_8);
+        try {
+            connection.sendCommand(() -> name, arguments);
+            return connection.getOne();
+        } catch (JedisDataException e) {
+            throw new EngineException(Problem.withPeriod("Redis at " + address + " rejected " + command + ": " + e.getMessage())
+                    + " Name an administrator's account with --admin-credentials-file.", e);
+        } catch (JedisConnectionException e) {
+            throw new EngineException(Problem.withPeriod("Cannot reach Redis at " + address + ": " + e.getMessage())
+                    + " If this is a TLS port, set up the agent manually (docs/how-to/prepare-redis.md).", e);
+        }
+    }
+
+    @Override
+    public void close() {
+        connection.close();
+    }
+}

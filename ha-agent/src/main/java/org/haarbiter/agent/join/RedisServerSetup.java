@@ -1,0 +1,184 @@
+package org.haarbiter.agent.join;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.redis.RedisAdminSession;
+import org.haarbiter.common.join.JoinException;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
+import org.jspecify.annotations.Nullable;
+
+/** Joins a Redis or Valkey server. Replication keeps the servers' own {@code masteruser} and {@code masterauth}. */
+final class RedisServerSetup implements ServerSetup {
+    static final String ENGINE = "redis";
+
+    private static final Pattern CONFIG_ARGUMENT = Pattern.compile("argv\\[]=\\S+ (/\\S+)");
+
+    private final RedisAdminSession session;
+    private final ListeningProcess process;
+    private final int port;
+    private final String version;
+    private final Path configFile;
+    private final Path accountFile;
+    private final Path dataDirectory;
+
+    private RedisServerSetup(RedisAdminSession session, ListeningProcess process, Path configFile, @Nullable Credentials admin) throws EngineException, IOException {
+        this.session = session;
+        this.process = process;
+        this.configFile = configFile;
+        this.version = session.login(admin);
+        this.port = Integer.parseInt(session.setting("port"));
+        this.dataDirectory = Path.of(session.setting("dir"));
+        String aclFile = session.setting("aclfile");
+        this.accountFile = aclFile.isEmpty() ? configFile : dataDirectory.resolve(aclFile).toRealPath();
+        String reported = session.configFile();
+        if (reported.isEmpty() || !Files.isSameFile(Path.of(reported), configFile)) {
+            throw new EngineException("--server-config must be the file that the server was started with ('" + reported + "'), got " + configFile + ".");
+        }
+        if (session.setting("tls-replication").equals("yes")) {
+            throw new EngineException("The server replicates over TLS, so its agent needs a client certificate. Set up the agent manually (docs/how-to/prepare-redis.md).");
+        }
+    }
+
+    /** True for a Redis or Valkey server that is not a Sentinel. */
+    static boolean isServer(int pid) {
+        try {
+            String title = Files.readString(Path.of("/proc/" + pid + "/cmdline"), StandardCharsets.ISO_8859_1);
+            return title.matches("(?s)([^ \0]*/)?(redis|valkey)-server[ \0].*") && !title.contains("[sentinel]") && !title.contains("--sentinel");
+        } catch (IOException exited) {
+            return false;
+        }
+    }
+
+    static RedisServerSetup open(ListeningProcess process, HostOptions options) throws IOException, JoinException {
+        // Protected mode admits only loopback clients.
+        InetSocketAddress bound = process.addresses().stream()
+                .min(Comparator.comparingInt(InetSocketAddress::getPort)
+                        .thenComparing(address -> address.getAddress().getAddress().length)
+                        .thenComparing(address -> !address.getAddress().isLoopbackAddress()))
+                .orElseThrow();
+        InetAddress host = bound.getAddress().isAnyLocalAddress()
+                ? InetAddress.getByName(bound.getAddress().getAddress().length == 4 ? "127.0.0.1" : "::1")
+                : bound.getAddress();
+        Path configFile = configFile(process, options).toRealPath();
+        Credentials admin = options.admin();
+        RedisAdminSession session = new RedisAdminSession(new HostPort(host.getHostAddress(), bound.getPort()), configFile);
+        try {
+            return new RedisServerSetup(session, process, configFile, admin);
+        } catch (EngineException | IOException e) {
+            session.close();
+            throw failure(e);
+        }
+    }
+
+    /** Redis overwrites its command line, and reports its file only after a login with the password in that file. */
+    private static Path configFile(ListeningProcess process, HostOptions options) throws IOException, JoinException {
+        Path given = options.path("--server-config");
+        if (given != null) {
+            return given;
+        }
+        for (AgentLayout layout : AgentLayout.joined()) {
+            JoinedServer joined = JoinedServer.read(layout);
+            if (joined.engine().equals(ENGINE) && process.ports().contains(joined.port())) {
+                return Path.of(joined.configTarget().get(0));
+            }
+        }
+        String unit = options.text("--unit");
+        Matcher argument = CONFIG_ARGUMENT.matcher(HostChanges.unitProperty(unit == null ? process.unit() : unit, "ExecStart"));
+        if (!argument.find()) {
+            throw new JoinException("The service of " + process + " names no configuration file. Name it with --server-config.");
+        }
+        return Path.of(argument.group(1));
+    }
+
+    private static JoinException failure(Exception e) {
+        return new JoinException(e instanceof EngineException ? String.valueOf(e.getMessage()) : "Cannot read the server's files: " + e, e);
+    }
+
+    @Override
+    public String engine() {
+        return ENGINE;
+    }
+
+    @Override
+    public String description() {
+        return (process.arguments().get(0).contains("valkey-server") ? "Valkey " : "Redis ") + version;
+    }
+
+    @Override
+    public int port() {
+        return port;
+    }
+
+    @Override
+    public Path dataDirectory() {
+        return dataDirectory;
+    }
+
+    @Override
+    public List<String> configTarget() {
+        return List.of(configFile.toString());
+    }
+
+    @Override
+    public Map<String, Object> serverSettings(AgentLayout layout, int backupPort) {
+        Map<String, Object> settings = new TreeMap<>();
+        process.unixSockets().stream().findFirst().ifPresent(socket -> settings.put("socket", socket.toString()));
+        Map<String, String> renamed = session.renamedCommands();
+        // The agent reports a removed command itself.
+        renamed.values().removeIf(String::isEmpty);
+        if (!renamed.isEmpty()) {
+            settings.put("renamed-commands", renamed);
+        }
+        return settings;
+    }
+
+    /** Edits the file itself, because {@code CONFIG REWRITE} and {@code ACL SAVE} would persist an operator's temporary changes too. */
+    @Override
+    public void install(Credentials agent, Credentials replication, HostChanges changes) throws IOException, JoinException {
+        try {
+            if (session.isTaken(agent)) {
+                throw new JoinException("The account " + agent.user() + " exists with another password. Delete it, or use --account-prefix.");
+            }
+        } catch (EngineException e) {
+            throw failure(e);
+        }
+        changes.apply("create the account " + agent.user() + ", and add it to " + accountFile, () -> {
+            try {
+                // First, so that a line that the server rejects never reaches its file.
+                session.createAccount(agent);
+            } catch (EngineException e) {
+                throw failure(e);
+            }
+            new RedisConfigInstaller(accountFile).setAccount(agent.user(), RedisAdminSession.accountLine(agent));
+        });
+    }
+
+    @Override
+    public void uninstall(String agentUser, String replicationUser, HostChanges changes) throws IOException, JoinException {
+        changes.apply("drop the account " + agentUser + ", and remove it from " + accountFile, () -> {
+            try {
+                session.dropAccount(agentUser);
+            } catch (EngineException e) {
+                throw failure(e);
+            }
+            new RedisConfigInstaller(accountFile).setAccount(agentUser, "");
+        });
+    }
+
+    @Override
+    public void close() {
+        session.close();
+    }
+}
