@@ -5,6 +5,8 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.disk.OriginalSettings;
 import org.haarbiter.common.join.JoinException;
 
 /** {@code ha-agent leave}: reverses a join, unless the server still depends on its agent. Can be repeated after a failure. */
@@ -54,7 +56,11 @@ final class AgentLeave {
 
     private static boolean isAdopted(AgentLayout layout, JoinedServer server, ServerSetup setup) throws IOException, JoinException {
         try (DirectoryStream<Path> markers = Files.newDirectoryStream(setup.dataDirectory(), ".ha-arbiter-adopted." + layout.group() + ".*")) {
-            return markers.iterator().hasNext() || ServerSetups.installer(layout, server).isInstalled();
+            // Original values exist from the first step of an adoption. A release keeps at most one, for the binary log.
+            return markers.iterator().hasNext() || ServerSetups.installer(layout, server).isInstalled()
+                    || new OriginalSettings(layout.stateDirectory()).read().size() > 1;
+        } catch (EngineException e) {
+            throw new JoinException(String.valueOf(e.getMessage()), e);
         }
     }
 }

@@ -91,7 +91,13 @@ record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nu
 
     @Override
     public boolean isInstalled() throws IOException {
-        return candidates().stream().anyMatch(Files::exists);
+        for (Path file : candidates()) {
+            // A release may keep the binary log enabled, which needs no agent.
+            if (Files.exists(file) && !Files.readAllLines(file).stream().allMatch(line -> line.matches("(#|\\[|log_bin).*"))) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Rejects a path that another user could redirect, and so make root write elsewhere. */

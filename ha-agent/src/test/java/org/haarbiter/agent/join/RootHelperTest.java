@@ -1,0 +1,101 @@
+package org.haarbiter.agent.join;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The root helper installs only allowed settings, where they are read last, and removes them without a trace. */
+class RootHelperTest {
+    @TempDir
+    Path directory;
+
+    @Test
+    void usesTheFinalIncludeDirectory() throws Exception {
+        Path included = Files.createDirectory(directory.resolve("conf.d"), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        String original = "!includedir " + included + "/\n# comment\n";
+        Path main = mainFile(original);
+        assertThat(configure("read_only=ON")).isEqualTo("ok");
+        assertThat(included.resolve("zz-ha-arbiter-orders.cnf")).content().endsWith("[mysqld]\nread_only=ON\n");
+        assertThat(main).hasContent(original);
+
+        Path later = Files.createFile(included.resolve("zzz.cnf"));
+        assertThat(configure("read_only=ON")).isEqualTo("ok");
+        assertThat(main).content().contains("!include " + directory);
+        Files.delete(later);
+        assertThat(included).isEmptyDirectory();
+    }
+
+    @Test
+    void includesItsFileOnceAndRestoresTheOriginal() throws Exception {
+        String original = "[mysqld]\nread_only=OFF";
+        Path main = mainFile(original);
+        configure("read_only=ON");
+        configure("sync_binlog=1");
+        assertThat(main).hasContent(original + "\n!include " + directory.resolve("ha-arbiter-orders.cnf"));
+        assertThat(installer().isInstalled()).isTrue();
+        assertThat(configure("")).isEqualTo("ok");
+        assertThat(main).content().isEqualTo(original);
+        assertThat(Files.getPosixFilePermissions(main)).isEqualTo(PosixFilePermissions.fromString("rw-r-----"));
+        assertThat(installer().isInstalled()).isFalse();
+    }
+
+    @Test
+    void acceptsTheSampleSettings() throws Exception {
+        mainFile("");
+        for (String sample : List.of("mysql", "mariadb")) {
+            assertThat(configure(Files.readString(Path.of("../conf", sample + "-fenced.cnf")).replaceAll("(?m)^\\[.*", ""))).isEqualTo("ok");
+        }
+    }
+
+    @Test
+    void rejectsSettingsThatCouldGainPrivileges() throws Exception {
+        mainFile("");
+        for (String line : List.of(
+                "user=root", "[mysqld_safe]", "!include /tmp/x", "init_file=x", "plugin_load_add=evil.so", "log_bin=../x",
+                "plugin_load_add=mysql_clone.so;evil.so", "read_only=ON\ruser=root", "read_only=$(id)")) {
+            assertThat(configure("sync_binlog=1\n" + line)).as(line).contains("is not a setting that the agent may install");
+        }
+        assertThat(installer().isInstalled()).isFalse();
+    }
+
+    @Test
+    void rejectsMalformedRequests() throws Exception {
+        mainFile("");
+        configure("read_only=ON");
+        assertThat(serve("configure\n")).contains("incomplete");
+        assertThat(serve("stop ssh.service\n\0")).contains("Unknown request");
+        assertThat(configure("#".repeat(70_000))).contains("longer than");
+        assertThat(installer().isInstalled()).isTrue();
+    }
+
+    @Test
+    void rejectsADirectoryThatOthersCanWrite() throws Exception {
+        mainFile("");
+        Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwx---"));
+        assertThat(configure("read_only=ON")).contains("must be writable only by root");
+    }
+
+    private Path mainFile(String text) throws IOException {
+        return Files.setPosixFilePermissions(Files.writeString(directory.resolve("my.cnf"), text), PosixFilePermissions.fromString("rw-r-----"));
+    }
+
+    private SqlConfigInstaller installer() {
+        return new SqlConfigInstaller(new AgentLayout("orders"), directory.resolve("my.cnf"), "mysqld", null);
+    }
+
+    private String configure(String settings) {
+        return serve("configure\n" + settings + "\n\0");
+    }
+
+    private String serve(String request) {
+        return RootHelper.serve("none.service", installer(), new ByteArrayInputStream(request.getBytes(StandardCharsets.UTF_8)));
+    }
+}
