@@ -62,6 +62,9 @@ final class RunningAgent {
                         + settings.timing().heartbeatIntervalMillis();
         long renewalNanos = Ticker.SYSTEM.nanos() - TimeUnit.MILLISECONDS.toNanos(sinceRenewalMillis);
         TlsContext tls = settings.tls() == null ? null : TlsContext.load(settings.tls());
+        if (tls != null) {
+            tls.warmUp();
+        }
         this.lock = acquireLock(settings);
         Engine engine;
         try {

@@ -12,6 +12,7 @@ import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -41,6 +42,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
@@ -158,6 +160,33 @@ public final class TlsContext {
             if (connection.chain().get(0).getNotAfter().toInstant().isBefore(Instant.now())) {
                 closeIfInvalid(connection, validationError(connection.chain()));
             }
+        }
+    }
+
+    /**
+     * Runs one handshake in memory. A JVM's first handshake loads hundreds of classes, which on a busy host can block an
+     * event loop for longer than its watchdog allows. Blocks the caller instead.
+     */
+    public void warmUp() {
+        SSLEngine sender = loaded.client().newEngine(ByteBufAllocator.DEFAULT);
+        SSLEngine receiver = loaded.server().newEngine(ByteBufAllocator.DEFAULT);
+        ByteBuffer packet = ByteBuffer.allocate(sender.getSession().getPacketBufferSize());
+        ByteBuffer plain = ByteBuffer.allocate(sender.getSession().getApplicationBufferSize());
+        try {
+            // TLS 1.3 has four flights, including the session ticket.
+            for (int flight = 0; flight < 4; flight++) {
+                while (sender.wrap(ByteBuffer.allocate(0), packet.clear()).bytesProduced() > 0) {
+                    receiver.unwrap(packet.flip(), plain.clear());
+                    for (Runnable task = receiver.getDelegatedTask(); task != null; task = receiver.getDelegatedTask()) {
+                        task.run();
+                    }
+                }
+                SSLEngine previous = sender;
+                sender = receiver;
+                receiver = previous;
+            }
+        } catch (SSLException e) {
+            LOG.info("tls: a handshake with this process's own certificate failed: {}", e.getMessage());
         }
     }
 
