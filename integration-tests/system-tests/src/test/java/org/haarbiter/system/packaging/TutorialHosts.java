@@ -52,6 +52,8 @@ final class TutorialHosts implements AutoCloseable {
                 for (Path deb : PackageRoot.arbiterDebs()) {
                     Files.copy(deb, host(n).resolve("srv").resolve(deb.getFileName()));
                 }
+                // These only slow down the installation of local packages.
+                host(n).runChecked("rm -rf /var/lib/apt/lists/* /etc/apt/apt.conf.d/* /var/lib/man-db/auto-update");
                 host(n).runChecked("hostname db-" + n + "; for n in 1 2 3; do echo 10.0.1.2$n db-$n; done >>/etc/hosts;"
                         + " echo 127.0.0.1 localhost >>/etc/hosts");
             }
@@ -115,7 +117,7 @@ final class TutorialHosts implements AutoCloseable {
         StringBuilder output = new StringBuilder();
         for (int n : ALL) {
             if (lines.get(0).contains("db-" + n)) {
-                ProcessBuilder terminal = host(n).command("cd /srv; echo \"$TYPED\" | timeout 600 script -qec \"$COMMAND\" /dev/null");
+                ProcessBuilder terminal = host(n).command("cd /srv; echo \"$TYPED\" | script -qec \"timeout --foreground 400 $COMMAND\" /dev/null");
                 terminal.environment().putAll(Map.of("TYPED", typed, "COMMAND", command.replace("TOKEN", token), "TERM", "dumb"));
                 System.out.println(Instant.now() + " db-" + n + "# " + command);
                 CommandOutput result = CommandOutput.run(terminal);
@@ -149,7 +151,9 @@ final class TutorialHosts implements AutoCloseable {
     /** Starts a class of the tests in the hosts' network. The caller stops it. */
     Process startClient(Class<?> main, Path output, Path errors) throws IOException {
         return host(3).inNetwork(
-                        System.getProperty("java.home") + "/bin/java", "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+                        "setsid", System.getProperty("java.home") + "/bin/java",
+                        // This network has no DNS server, so a lookup would take seconds.
+                        "-Djdk.net.hosts.file=" + host(3).resolve("etc/hosts"), "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
                         "-cp", System.getProperty("java.class.path"), main.getName())
                 .redirectOutput(output.toFile())
                 .redirectError(errors.toFile())

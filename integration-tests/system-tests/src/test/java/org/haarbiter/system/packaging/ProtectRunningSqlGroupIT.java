@@ -1,0 +1,231 @@
+package org.haarbiter.system.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.assertj.core.api.SoftAssertions;
+import org.haarbiter.system.MysqlVersions;
+import org.haarbiter.system.RootPrivileges;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Executes the tutorial "Protect a running MariaDB group" with the Debian packages, while a client writes. */
+@Tag("servers")
+class ProtectRunningSqlGroupIT {
+    private static final String FIXTURE = "running-sql-group.sh";
+    private static final String JOIN = "ha-agent join 10.0.1.23:7501 --token ";
+    private static final long MAX_GAP_MILLIS = 1_000;
+
+    /** These variables are replication positions, not settings. */
+    private static final String POSITIONS = "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned'";
+
+    @Test
+    void mariadb() throws Exception {
+        execute("mariadb");
+    }
+
+    @Test
+    void mysql80() throws Exception {
+        execute("mysql", "--bind-ro=" + MysqlVersions.assume80().path().toRealPath().resolve("../..").normalize() + ":/opt/mysql");
+    }
+
+    private static void execute(String engine, String... options) throws Exception {
+        RootPrivileges.assumeMounts("boot systemd containers");
+        Path workDir = WorkDirectories.create("ha-arbiter-tutorial-");
+        System.out.println("logs are kept in " + workDir + " if this fails");
+        try (TutorialHosts hosts = new TutorialHosts(workDir, "protect-mariadb.md", options)) {
+            TutorialRun run = new TutorialRun(hosts, engine, workDir.resolve("writes.txt"));
+            run.startGroup();
+            Process client = hosts.startClient(TutorialSqlClientMain.class, run.writes, workDir.resolve("client.log"));
+            try {
+                run.followTutorial();
+            } finally {
+                client.destroyForcibly().waitFor();
+            }
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    /** One execution of the tutorial. Soft assertions keep a long gap from hiding the later steps. */
+    private static final class TutorialRun {
+        private final TutorialHosts hosts;
+        private final String engine;
+        private final Path writes;
+        private final SoftAssertions softly = new SoftAssertions();
+        private int checkedWrites;
+
+        TutorialRun(TutorialHosts hosts, String engine, Path writes) {
+            this.hosts = hosts;
+            this.engine = engine;
+            this.writes = writes;
+        }
+
+        void startGroup() throws Exception {
+            hosts.onAll(n -> {
+                try (InputStream fixture = getClass().getResourceAsStream("/systemd/" + FIXTURE)) {
+                    Files.copy(fixture, hosts.host(n).resolve("srv/" + FIXTURE));
+                }
+                run(n, "bash /srv/" + FIXTURE + " " + engine + " " + n);
+            });
+            for (int n : TutorialHosts.ALL) {
+                run(n, "bash /srv/" + FIXTURE + (n == 1 ? " populate " : " replicate ") + n);
+                hosts.await(n, "mariadb -e 'SHOW CREATE EVENT shop.purge_orders'");
+            }
+        }
+
+        void followTutorial() throws Exception {
+            List<String> settings = serverSettings();
+            List<String> footprint = footprint();
+            checkWrites("start", Long.MAX_VALUE);
+
+            hosts.next("apt install", "y");
+            assertThat(hosts.next("hactl inspect", "Reader-pass-1", 8)).contains("sync_relay_log");
+            hosts.next("ha-master init", "");
+            join();
+            assertUnchanged("settings while observed", settings, serverSettings());
+            checkWrites("join", MAX_GAP_MILLIS);
+
+            hosts.next("hactl adopt", "y");
+            checkWrites("adopt", MAX_GAP_MILLIS);
+            assertThat(hosts.host(2).run("ha-agent leave").err()).contains("hactl release orders");
+            System.out.println(hosts.host(3).run("hactl check").combined());
+            failOverAndRebuild();
+
+            hosts.next("hactl release", "y");
+            hosts.assertCompleted();
+            checkWrites("release", MAX_GAP_MILLIS);
+            softly.assertThat(primary()).as("the original primary").isEqualTo(1);
+            assertUnchanged("settings after the release", settings, serverSettings());
+
+            for (int n : TutorialHosts.ALL) {
+                System.out.println(run(n, "ha-agent leave"));
+            }
+            assertUnchanged("files and accounts after the leave", footprint, footprint());
+            // Commits no longer wait for a replica, and a restarted replica needs no agent.
+            for (int n : List.of(2, 3)) {
+                run(n, "systemctl stop " + engine);
+            }
+            awaitWrites();
+            hosts.onAll(n -> run(n, "systemctl start " + engine));
+            checkWrites("leave", MAX_GAP_MILLIS);
+            assertUnchanged("settings after a restart", settings, serverSettings());
+            softly.assertAll();
+        }
+
+        private void join() throws Exception {
+            List<String> before = footprint();
+            String token = hosts.token();
+            String wrongToken = token.substring(0, token.length() - 2) + (token.endsWith("aa") ? "bb" : "aa");
+            assertThat(hosts.host(1).run(JOIN + wrongToken).exitCode()).isOne();
+            assertThat(run(1, JOIN + token + " --dry-run")).contains("would create the accounts");
+            assertUnchanged("files and accounts after a wrong token and a dry run", before, footprint());
+            run(1, "test ! -e /var/lib/ha-arbiter/agent-orders");
+
+            hosts.next("ha-agent join", "");
+            assertThat(run(2, JOIN + token)).contains("from an earlier join");
+            for (int n : TutorialHosts.ALL) {
+                assertThat(run(n, "cat /var/lib/mysql/orders-bin.0* | grep -ac ha_agent || true")).as("binary log entries").isEqualTo("0\n");
+            }
+            for (String port : List.of("10.0.1.23:7201", "10.0.1.23:7301", "10.0.1.21:7401")) {
+                assertThat(hosts.host(1).run("openssl s_client -CAfile /var/lib/ha-arbiter/agent-orders/tls/ca.crt -connect " + port).out())
+                        .as("TLS at " + port).contains("BEGIN CERTIFICATE", "Verification: OK");
+            }
+            assertThat(hosts.host(1).run("runuser -u nobody -- ha-agent helper orders stop").err()).contains("Permission denied");
+        }
+
+        private void failOverAndRebuild() throws Exception {
+            int killed = primary();
+            run(killed, "systemctl kill --signal=KILL " + engine);
+            checkWrites("failover", 10_000);
+            assertThat(primary()).isNotEqualTo(killed);
+            hosts.await(killed, "curl -sf " + TutorialHosts.address(killed) + ":9201/health");
+            // A killed MySQL primary may keep a commit that was never acknowledged, and then needs this rebuild.
+            String member = " orders db-" + killed + " --reason test";
+            hosts.await(3, "hactl fence" + member);
+            hosts.await(3, "hactl rebuild --yes --no-wait" + member);
+            hosts.await(killed, "journalctl -u ha-agent@orders | grep -i 'step rebuild.* done'");
+            hosts.await(3, "hactl unfence" + member);
+            hosts.await(killed, "curl -sf " + TutorialHosts.address(killed) + ":9201/health");
+            checkWrites("rebuild", MAX_GAP_MILLIS);
+        }
+
+        /** Checks the gaps since the last call, and that the members have every acknowledged write. */
+        private void checkWrites(String step, long maxGapMillis) throws Exception {
+            List<String[]> rows = awaitWrites();
+            String[] longest = rows.subList(checkedWrites, rows.size()).stream()
+                    .max(Comparator.comparingLong(row -> Long.parseLong(row[1]))).orElseThrow();
+            checkedWrites = rows.size();
+            System.out.println(step + ": " + rows.size() + " writes so far; longest gap " + longest[1] + " ms, until " + longest[3]);
+            softly.assertThat(Long.parseLong(longest[1])).as("longest gap in ms during: " + step).isLessThanOrEqualTo(maxGapMillis);
+            for (int n : step.equals("failover") ? List.of(primary()) : TutorialHosts.ALL) {
+                hosts.await(n, "mariadb -e 'SELECT id FROM shop.orders WHERE id=" + rows.get(rows.size() - 1)[0] + "' | grep id");
+                Set<String> stored = run(n, "mariadb -Ne 'SELECT id FROM shop.orders'").lines().collect(Collectors.toSet());
+                assertThat(rows.stream().map(row -> row[0]).filter(id -> !stored.contains(id))).as("writes missing on db-" + n).isEmpty();
+            }
+        }
+
+        private List<String[]> awaitWrites() throws IOException {
+            int count = acknowledged().size();
+            Polling.await("the client writes", Duration.ofSeconds(60))
+                    .pollInterval(Duration.ofMillis(500))
+                    .until(() -> acknowledged().size() > count + 50);
+            return acknowledged();
+        }
+
+        private List<String[]> acknowledged() throws IOException {
+            String text = Files.readString(writes);
+            return text.substring(0, text.lastIndexOf('\n') + 1).lines().map(line -> line.split(" ", -1)).toList();
+        }
+
+        /** The host that acknowledged the latest write. */
+        private int primary() throws IOException {
+            List<String[]> rows = acknowledged();
+            String address = rows.get(rows.size() - 1)[2];
+            return TutorialHosts.ALL.stream().filter(n -> TutorialHosts.address(n).equals(address)).findFirst().orElseThrow();
+        }
+
+        private List<String> serverSettings() throws Exception {
+            return collect("mariadb -Ne \"SHOW GLOBAL VARIABLES WHERE Variable_name NOT IN (" + POSITIONS + "); SHOW PLUGINS\""
+                    + " && find /etc/mysql -type f -exec md5sum {} +");
+        }
+
+        /** Omits the replication account, which stays while replication uses it. */
+        private List<String> footprint() throws Exception {
+            return collect("mariadb -Ne \"SELECT User, Host FROM mysql.user WHERE User != 'ha_repl'\" && find /etc /var/lib/mysql ! -type d"
+                    + " | sed -nE '/ha-agent@|ha-helper|agent-orders|joined|ha-arbiter-stop|\\.ha-arbiter/p'");
+        }
+
+        private List<String> collect(String script) throws Exception {
+            List<String> lines = new ArrayList<>();
+            for (int n : TutorialHosts.ALL) {
+                run(n, script).lines().forEach(line -> lines.add("db-" + n + " " + line));
+            }
+            return lines;
+        }
+
+        private void assertUnchanged(String what, List<String> before, List<String> after) {
+            List<String> differences = Stream.concat(
+                            before.stream().filter(line -> !after.contains(line)).map(line -> "before: " + line),
+                            after.stream().filter(line -> !before.contains(line)).map(line -> "after: " + line))
+                    .toList();
+            differences.forEach(System.out::println);
+            softly.assertThat(differences).as(what).isEmpty();
+        }
+
+        private String run(int host, String script) throws Exception {
+            return hosts.host(host).runChecked(script);
+        }
+    }
+}

@@ -1,0 +1,62 @@
+# The replication group that ProtectRunningSqlGroupIT starts from, as an operator would have set it up. Only what replication needs differs
+# from the defaults. Usage, as root on db-N: bash running-sql-group.sh mariadb|mysql|populate|replicate N
+set -eu
+n=$2
+settings="[mysqld]
+bind-address=0.0.0.0
+server_id=$n
+log_bin=orders-bin"
+
+case $1 in
+  mariadb)
+    echo "$settings" >/etc/mysql/mariadb.conf.d/70-replication.cnf
+    systemctl restart mariadb
+    ;;
+  mysql)
+    # Debian's stable release has no MySQL package. The unit and the files are arranged as in Debian unstable.
+    systemctl mask --now mariadb.service mariadb.socket
+    rm -rf /var/lib/mysql /etc/mysql/my.cnf
+    install -d -o mysql -g mysql -m 700 /var/lib/mysql /var/lib/mysql-files
+    mkdir /etc/mysql/mysql.conf.d
+    printf '!includedir /etc/mysql/%s/\n' conf.d mysql.conf.d >/etc/mysql/my.cnf
+    printf '%s\n' "$settings" basedir=/opt/mysql datadir=/var/lib/mysql socket=/run/mysqld/mysqld.sock \
+      secure_file_priv=/var/lib/mysql-files plugin_dir=/opt/mysql/lib/plugin >/etc/mysql/mysql.conf.d/mysqld.cnf
+    # This build cannot notify systemd.
+    cat >/etc/systemd/system/mysql.service <<UNIT
+[Service]
+User=mysql
+Group=mysql
+RuntimeDirectory=mysqld
+Environment=MYSQLD_PARENT_PID=1
+ExecStart=/opt/mysql/bin/mysqld
+ExecStartPost=/bin/sh -c 'until mariadb-admin --silent --user=root ping; do kill -0 \$MAINPID || exit; sleep 0.3; done'
+Restart=on-failure
+RestartPreventExitStatus=1
+RestartForceExitStatus=16
+LimitNOFILE=10000
+TimeoutSec=300
+UNIT
+    /opt/mysql/bin/mysqld --initialize-insecure --user=mysql --skip-log-bin
+    systemctl daemon-reload
+    systemctl start mysql
+    mariadb -e "INSTALL COMPONENT 'file://component_validate_password'"
+    [ "$n" = 1 ] || mariadb -e 'SET PERSIST super_read_only=ON'
+    ;;
+  populate)
+    mariadb <<SQL
+CREATE USER repl IDENTIFIED BY 'Repl-pass-1', app IDENTIFIED BY 'App-pass-1', reader IDENTIFIED BY 'Reader-pass-1';
+GRANT REPLICATION SLAVE ON *.* TO repl;
+GRANT SELECT, PROCESS, REPLICATION CLIENT, REPLICATION SLAVE /*M! , SLAVE MONITOR */ ON *.* TO reader;
+CREATE DATABASE shop;
+CREATE TABLE shop.orders (id BIGINT PRIMARY KEY);
+GRANT INSERT ON shop.* TO app;
+SQL
+    # The dormant event would delete every write. MariaDB's scheduler is off by default; MySQL's is on, so the event itself is disabled.
+    state=$(mariadb -Ne "SELECT IF(@@event_scheduler='ON', 'DISABLE', 'ENABLE')")
+    mariadb -e "CREATE EVENT shop.purge_orders ON SCHEDULE EVERY 1 SECOND $state DO DELETE FROM shop.orders"
+    ;;
+  replicate)
+    mariadb -e "CHANGE MASTER TO MASTER_HOST='db-1', MASTER_USER='repl', MASTER_PASSWORD='Repl-pass-1' /*!80000 , GET_MASTER_PUBLIC_KEY=1 */;
+      START SLAVE"
+    ;;
+esac
