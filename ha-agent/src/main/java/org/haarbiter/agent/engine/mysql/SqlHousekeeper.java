@@ -122,6 +122,7 @@ final class SqlHousekeeper {
         String warmedInstance = "";
         long nextCheckNanos = System.nanoTime();
         HostPort lastSource = null;
+        boolean wasPrimary = false;
         while (!closed) {
             ServerProcess server = local.monitor().server();
             if (server != null && responsive && server.exitReason() == null) {
@@ -143,8 +144,13 @@ final class SqlHousekeeper {
                     HostPort currentSource = observation == null ? null : observation.source();
                     boolean sourceChanged = !Objects.equals(currentSource, lastSource);
                     lastSource = currentSource;
+                    // Some checks report only on the primary, and the first primary of a group never had a source.
+                    boolean primary = observation != null && observation.writable() && currentSource == null;
+                    boolean becamePrimary = primary && !wasPrimary;
+                    wasPrimary = primary;
                     if (checksOutdated.getAndSet(false) || newProcess
                             || sourceChanged
+                            || becamePrimary
                             || configChecker.isIncomplete()
                             || System.nanoTime() - nextCheckNanos >= 0) {
                         configChecker.runSlowChecks(server);

@@ -31,7 +31,7 @@ class MysqlUpgradeIT {
         Path workDir = WorkDirectories.create("ha-arbiter-upgrade-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
-                TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 1, "wan", "lossless", "drain-timeout-millis: 30000\n");
+                TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 1, TestClusterSpec.LONG_LEASE_PROFILE, "lossless", "drain-timeout-millis: 30000\n");
         try (TestCluster cluster = TestCluster.open(spec, server -> {
             MysqlServer mysql = new MysqlServer(server, oldest);
             return server.serverId() == 2 ? mysql : mysql.withLegacyPlugins();
@@ -70,6 +70,8 @@ class MysqlUpgradeIT {
         cluster.switchOver("", "upgrade");
         cluster.api().await(TestCluster.GROUP, "has a new primary", TIMEOUT, g -> !g.primary().equals(primary.name()));
         load.awaitAcknowledgedBy(cluster.awaitSteady(TIMEOUT).address(), TIMEOUT);
+        // MySQL 8.0.33 was seen to hang in a shutdown that began during START REPLICA.
+        cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
         upgrade(cluster, primary, version);
         awaitNoWarning(cluster);
     }
