@@ -211,7 +211,14 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     public Observation read(long deadlineNanos) throws ProbeException {
         List<Object> responses;
         try {
-            responses = Objects.requireNonNull(probeConnection).await(deadlineNanos);
+            RedisConnection connection = Objects.requireNonNull(probeConnection);
+            responses = connection.await(deadlineNanos);
+            if (responses.get(0) instanceof JedisDataException error
+                    && String.valueOf(error.getMessage()).contains("ERR syntax error")) {
+                // Before Redis 7, INFO takes at most one section. The version is needed to reject such a server.
+                connection.send(List.of(new String[] {"INFO"}, LiveSettings.COMMAND));
+                responses = connection.await(deadlineNanos);
+            }
             RedisConnection.check(responses.get(0));
         } catch (RedisException e) {
             throw toProbeException(e);
@@ -491,9 +498,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                                 ServerState.REJECTING, "the server is busy with a script (" + message + ")")
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,
-                                message.contains("ERR syntax error")
-                                        ? "the server is older than Redis 7.0 (must be 7.0 or newer): upgrade it"
-                                        : AclRequirements.rejectionProblem(
+                                AclRequirements.rejectionProblem(
                                                         "INFO",
                                                         "",
                                                         message,
