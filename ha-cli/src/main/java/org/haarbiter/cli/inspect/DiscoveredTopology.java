@@ -154,7 +154,7 @@ final class DiscoveredTopology {
                 checkRoot(member, found);
             } else {
                 checkSource(member, link, found);
-                checkReplica(member, link, found);
+                checkLink(link, found);
             }
             checkPeers(member, found);
             found.forEach(problem -> all.add(problem.withSubject(member.address().toString())));
@@ -210,7 +210,7 @@ final class DiscoveredTopology {
         return member.equals(current);
     }
 
-    private static void checkReplica(TopologyNode member, TopologyNode.Source link, List<Problem> found) {
+    private static void checkLink(TopologyNode.Source link, List<Problem> found) {
         String cause = link.error().isEmpty() ? "." : ": " + Problem.withPeriod(link.error());
         String remedy = "Repair and start replication before the adoption.";
         if (!link.receiving()) {
@@ -219,12 +219,6 @@ final class DiscoveredTopology {
         }
         if (!link.applying()) {
             found.add(Problem.warning(ProblemCode.REPLICATION_APPLIER_STOPPED, "The replica's applier is stopped" + cause, remedy));
-        }
-        if (member.writable()) {
-            found.add(Problem.warning(
-                    ProblemCode.SPLIT_BRAIN,
-                    "The replica accepts writes, which a managed replica rejects.",
-                    "Make sure that no client writes to it, then make it read-only."));
         }
     }
 

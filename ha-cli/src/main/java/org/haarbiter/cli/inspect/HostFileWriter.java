@@ -44,9 +44,15 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
     /**
      * Writes the files of an inspection that {@linkplain GroupInspection#hasPlan has a plan}, and returns their paths.
      *
-     * @throws CliException if a file exists or cannot be written; files already written remain
+     * @throws CliException if a member is known only by a loopback address, or a file exists or cannot be written; files already written remain
      */
     public List<String> write(GroupInspection inspection) throws CliException {
+        List<HostPort> loopback = inspection.assessments().keySet().stream().map(TopologyNode::address).filter(HostPort::onLoopback).toList();
+        if (!loopback.isEmpty() && loopback.size() < inspection.assessments().size()) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--write: " + loopback.get(0) + " (must be inspected at an address that the other members can reach; nothing was written)");
+        }
         Credentials agent = new Credentials(ServerInspector.AGENT_USER, newPassword());
         Credentials replication = new Credentials(ServerInspector.REPLICATION_USER, newPassword());
         Map<String, Integer> agentsPerHost = new TreeMap<>();
@@ -100,7 +106,7 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
         settings.put("state-directory", "/var/lib/ha-arbiter/agent" + (indexOnHost == 0 ? "" : "/" + memberName(server)));
         settings.put("engine", server.engine());
         settings.put("server", section);
-        return "# Written by hactl inspect. Check 'masters' and 'site', and add 'tls': see docs/how-to/inspect.md.\n" + YamlText.of(settings);
+        return "# Written by hactl inspect. Check 'address', 'masters' and 'site', and add 'tls': see docs/how-to/inspect.md.\n" + YamlText.of(settings);
     }
 
     private static String credentials(Credentials account) {

@@ -102,4 +102,13 @@ class GroupInspectionTest {
             assertThatThrownBy(() -> ServerUrl.parse(url)).hasMessageContaining("must be").hasMessageNotContaining("hunter");
         }
     }
+
+    @Test
+    void writesNoLoopbackAddressForRemotePeers(@TempDir Path directory) {
+        server("localhost", "1", null, "b");
+        server("b", "2", "a");
+        HostFileWriter writer = new HostFileWriter(directory, "orders", "north", List.of(address("master")));
+        assertThatThrownBy(() -> writer.write(inspect("localhost"))).hasMessageContaining("localhost:3306");
+        assertThat(directory).isEmptyDirectory();
+    }
 }

@@ -136,7 +136,7 @@ class InspectIT {
                 "SET GLOBAL sql_mode='ANSI_QUOTES'",
                 "DROP USER app");
         assertThat(codes(report(9, url + primary.address(), "--member", hidden.address().toString()), hidden))
-                .contains("DELAYED_REPLICA", "REPLICATION_FILTER", "ERRANT_TRANSACTIONS", "CONFIGURATION_DRIFT", "ACCOUNT_DRIFT", "SPLIT_BRAIN", "SERVER_NOT_READY", "REPLICATION_RECEIVER_STOPPED");
+                .contains("DELAYED_REPLICA", "REPLICATION_FILTER", "ERRANT_TRANSACTIONS", "CONFIGURATION_DRIFT", "ACCOUNT_DRIFT",  "SERVER_NOT_READY", "REPLICATION_RECEIVER_STOPPED");
     }
 
     private Path queryLog(DatabaseServer server) {
