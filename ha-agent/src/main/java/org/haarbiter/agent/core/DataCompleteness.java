@@ -179,7 +179,7 @@ final class DataCompleteness {
             if (!complete
                     && current.receiving()
                     && current.applying()
-                    && !goal.primaryPosition().isEmpty()) {
+                    && goal.primaryPosition() != null) {
                 complete = covers(current.received(), goal.primaryPosition());
             }
         }
@@ -201,14 +201,14 @@ final class DataCompleteness {
         goalSeen = true;
         startConfirmed = startConfirmed
                 || (current.receiving()
-                        && !goal.primaryPosition().isEmpty()
+                        && goal.primaryPosition() != null
                         && covers(current.received(), goal.primaryPosition()));
     }
 
     private void updateCaughtUp(Observation current, Goal goal) {
         if (caughtUp
                 || goal.role() != TargetRole.REPLICA
-                || goal.primaryPosition().isEmpty()) {
+                || goal.primaryPosition() == null) {
             return;
         }
         if (catchUpTarget.isEmpty()) {

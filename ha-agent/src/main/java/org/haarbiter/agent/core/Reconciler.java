@@ -362,9 +362,10 @@ final class Reconciler {
             return new Step.Seal(goal.epoch());
         }
         Position received = capabilities.positionKind().parse(server.received());
+        String primaryPosition = Objects.requireNonNullElse(goal.primaryPosition(), "");
         boolean complete = isRebuilt()
                 && !server.rebuilding()
-                && capabilities.positionKind().parse(goal.primaryPosition()).covers(received)
+                && capabilities.positionKind().parse(primaryPosition).covers(received)
                 && capabilities.positionKind().parse(server.applied()).covers(received)
                 && received.canResumeFrom(capabilities.positionKind().parse(goal.targetPosition()));
         // A freshly rebuilt server may be ahead of the last primary position that the leader has received.
@@ -373,7 +374,7 @@ final class Reconciler {
                 : new Step.Rebuild(
                         goal.epoch(),
                         Objects.requireNonNull(goal.source()),
-                        goal.primaryPosition(),
+                        primaryPosition,
                         hasOwnData(server));
     }
 

@@ -59,7 +59,7 @@ public record ServerHealth(
                 && goal != null
                 && goal.role() == TargetRole.REPLICA
                 && Reconciler.replicatesFromSource(server, goal)
-                && (completeness.caughtUp() || goal.primaryPosition().isEmpty());
+                && (completeness.caughtUp() || goal.primaryPosition() == null);
         return new ServerHealth(
                 server.state(),
                 server.detail(),

@@ -38,7 +38,7 @@ class ConnectivityCheckerTest {
     }
 
     private void setMembers(Map<String, HostPort> others) {
-        checker.onGoal(new Goal(1, 1, TargetRole.OBSERVE, null, "", 0, 0, false, "", PeerList.NONE, "")
+        checker.onGoal(new Goal(1, 1, TargetRole.OBSERVE, null, "", 0, 0, false, null, PeerList.NONE, "")
                 .withOtherMembers(new TreeMap<>(others)));
     }
 

@@ -290,7 +290,7 @@ final class AgentScenario {
         long lease = role == TargetRole.PRIMARY ? 3_000 : 0;
         int requiredAcks = 0;
         boolean sendsAcks = false;
-        String position = "";
+        String position = null;
         String[] peers = {};
         boolean released = false;
         boolean restart = false;
@@ -307,7 +307,7 @@ final class AgentScenario {
                 case "lease" -> lease = line.millis(parts[1], "the lease");
                 case "required-acks" -> requiredAcks = line.number(parts[1], "a count");
                 case "sends-acks" -> sendsAcks = line.yesOrNo(parts[1], parts[0]);
-                case "position" -> position = parts[1];
+                case "position" -> position = parts[1].equals("empty") ? "" : parts[1];
                 case "peers" -> peers = parts[1].split(",");
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
                 case "restart" -> restart = line.yesOrNo(parts[1], parts[0]);

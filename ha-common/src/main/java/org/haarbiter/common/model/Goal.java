@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param leaseMillis how long a primary may stay writable after it sent the acknowledged heartbeat; 0 for other roles
  * @param requiredAcks the number of acks that each commit on a primary waits for; 0 for none
  * @param sendsAcks true if a replica acknowledges what it receives
- * @param primaryPosition the primary's last reported position; empty if unknown. A replica that lost acknowledged
+ * @param primaryPosition the primary's last reported position; null if unknown. A replica that lost acknowledged
  *     transactions in a restart is complete again once it covers this position
  * @param peers the members that may extend a primary's lease when no master does
  * @param reason an explanation for the operator
@@ -39,7 +39,7 @@ public record Goal(
         long leaseMillis,
         int requiredAcks,
         boolean sendsAcks,
-        String primaryPosition,
+        @Nullable String primaryPosition,
         PeerList peers,
         String reason,
         SortedMap<String, HostPort> otherMembers,
@@ -60,7 +60,7 @@ public record Goal(
             long leaseMillis,
             int requiredAcks,
             boolean sendsAcks,
-            String primaryPosition,
+            @Nullable String primaryPosition,
             PeerList peers,
             String reason) {
         this(
@@ -116,7 +116,7 @@ public record Goal(
     }
 
     /** A copy with this primary position. */
-    public Goal withPrimaryPosition(String position) {
+    public Goal withPrimaryPosition(@Nullable String position) {
         return new Goal(
                 term,
                 epoch,
@@ -171,7 +171,7 @@ public record Goal(
 
     /** The goal of a member whose group was released at this epoch. */
     public static Goal ofRelease(long term, long epoch, @Nullable PreparationTask task) {
-        return new Goal(term, epoch, TargetRole.OBSERVE, null, "", 0, 0, false, "", PeerList.NONE, "the group is released",
+        return new Goal(term, epoch, TargetRole.OBSERVE, null, "", 0, 0, false, null, PeerList.NONE, "the group is released",
                 Collections.emptySortedMap(), EpochStamp.NONE, task, true);
     }
 }

@@ -144,7 +144,7 @@ public final class MessageDecoder {
                 base.session(),
                 nonNegative("delta_response.sequence", message.getSequence()),
                 base.goal()
-                        .withPrimaryPosition(bounded(
+                        .withPrimaryPosition(!message.hasPrimaryPosition() ? null : bounded(
                                 "delta_response.primary_position",
                                 message.getPrimaryPosition(),
                                 WireLimits.MAX_POSITION)));
@@ -322,7 +322,7 @@ public final class MessageDecoder {
                 nonNegative("goal.lease_millis", message.getLeaseMillis()),
                 (int) nonNegative("goal.required_acks", message.getRequiredAcks()),
                 message.getSendsAcks(),
-                bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.MAX_POSITION),
+                !message.hasPrimaryPosition() ? null : bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.MAX_POSITION),
                 peers(message.getPeers()),
                 bounded("goal.reason", message.getReason(), WireLimits.MAX_TEXT),
                 otherMembers,

@@ -102,13 +102,15 @@ public final class MessageEncoder {
      * @return null if the response differs from its base in other fields and must be sent in full
      */
     public static @Nullable LinkFrame delta(HeartbeatResponse response, HeartbeatResponse base) {
-        return response.session() == base.session() && response.goal().equalsIgnoringPosition(base.goal())
-                ? newFrame()
-                        .setDeltaResponse(DeltaResponseMessage.newBuilder()
-                                .setSequence(response.sequence())
-                                .setPrimaryPosition(response.goal().primaryPosition()))
-                        .build()
-                : null;
+        if (response.session() != base.session() || !response.goal().equalsIgnoringPosition(base.goal())) {
+            return null;
+        }
+        DeltaResponseMessage.Builder message = DeltaResponseMessage.newBuilder().setSequence(response.sequence());
+        String position = response.goal().primaryPosition();
+        if (position != null) {
+            message.setPrimaryPosition(position);
+        }
+        return newFrame().setDeltaResponse(message).build();
     }
 
     /** The response to a delta heartbeat whose base was not received. */
@@ -365,7 +367,6 @@ public final class MessageEncoder {
                 .setLeaseMillis(goal.leaseMillis())
                 .setRequiredAcks(goal.requiredAcks())
                 .setSendsAcks(goal.sendsAcks())
-                .setPrimaryPosition(goal.primaryPosition())
                 .setPeers(encode(goal.peers()))
                 .setReason(truncate(goal.reason()))
                 .setStamp(encode(goal.stamp()));
@@ -373,6 +374,9 @@ public final class MessageEncoder {
                 .forEach((member, address) -> message.addOtherMembers(
                         NodeAddressMessage.newBuilder().setName(member).setAddress(encode(address))));
         message.setReleased(goal.released());
+        if (goal.primaryPosition() != null) {
+            message.setPrimaryPosition(goal.primaryPosition());
+        }
         PreparationTask task = goal.task();
         if (task != null) {
             message.setTask(PreparationTaskMessage.newBuilder()

@@ -137,7 +137,7 @@ public final class RandomMessages {
                 count(),
                 random.nextInt(65),
                 random.nextBoolean(),
-                position(kind),
+                orNull(position(kind)),
                 new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean()),
                 text(WireLimits.MAX_TEXT),
                 addresses(),

@@ -115,7 +115,7 @@ public final class RecordingLinkListener implements LinkServerListener, LinkClie
 
     public static HeartbeatResponse response(long sequence, String reason) {
         return new HeartbeatResponse(
-                1, sequence, new Goal(1, 1, TargetRole.PRIMARY, null, "", 1000, 0, false, "", PeerList.NONE, reason));
+                1, sequence, new Goal(1, 1, TargetRole.PRIMARY, null, "", 1000, 0, false, null, PeerList.NONE, reason));
     }
 
     public static void await(String description, BooleanSupplier condition) {

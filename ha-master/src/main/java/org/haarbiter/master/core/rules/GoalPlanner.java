@@ -67,12 +67,27 @@ public final class GoalPlanner {
      */
     public static @Nullable Goal refresh(Goal lastGoal, Group group, ReceivedReport primary) {
         if (lastGoal.role() == TargetRole.REPLICA) {
-            return lastGoal.withPrimaryPosition(primary.report().received());
+            return lastGoal.withPrimaryPosition(knownPosition(group, primary));
         }
         // Whether the required acks can be raised depends on the replicas' lag.
         boolean settled =
                 primary.report().requiredAcks() == group.requiredAcks() && group.desiredAcks() <= group.requiredAcks();
         return lastGoal.role() == TargetRole.PRIMARY && settled ? lastGoal : null;
+    }
+
+    /**
+     * The writable primary's position; null if it is unknown. An empty position counts only for a SQL server that has
+     * never logged a transaction, not for one that does not respond or whose log was reset.
+     */
+    private static @Nullable String knownPosition(Group group, ReceivedReport primary) {
+        String position = primary.report().received();
+        boolean known = !position.isEmpty()
+                || (group.positionKind().gtidBased()
+                        && group.minPosition().isEmpty()
+                        && primary.report().state() == ServerState.RUNNING
+                        && !primary.report().rebuilding()
+                        && !primary.lostAppliedTransactions());
+        return known ? position : null;
     }
 
     /** The running servers that this member must be able to log in to, in case it has to replicate from them. */
@@ -157,7 +172,7 @@ public final class GoalPlanner {
         Phase.CatchUp catchUp = group.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
         Member catchUpSource = catchUp == null ? null : FailoverCatchUp.source(group, catchUp, lastReport, reports, timeouts);
         if (catchUp != null && catchUpSource != null) {
-            return new Goal(term, group.epoch(), TargetRole.REPLICA, catchUpSource.address(), catchUp.position(), 0, 0, false, "",
+            return new Goal(term, group.epoch(), TargetRole.REPLICA, catchUpSource.address(), catchUp.position(), 0, 0, false, null,
                     PeerList.NONE, "it is catching up from " + catchUp.donor());
         }
         return group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)
@@ -170,7 +185,7 @@ public final class GoalPlanner {
                         0,
                         0,
                         false,
-                        "",
+                        null,
                         PeerList.NONE,
                         "a switch is in progress")
                 : new Goal(
@@ -188,9 +203,7 @@ public final class GoalPlanner {
                         0,
                         // Send acks as long as the log requires them.
                         group.durability() == Durability.LOSSLESS || group.requiredAcks() > 0,
-                        primary != null && primary.report().writableEpoch() == group.epoch()
-                                ? primary.report().received()
-                                : "",
+                        primary != null && primary.report().writableEpoch() == group.epoch() ? knownPosition(group, primary) : null,
                         PeerList.NONE,
                         "replica of " + source(group, member).name());
     }
@@ -241,7 +254,7 @@ public final class GoalPlanner {
                     0,
                     0,
                     false,
-                    "",
+                    null,
                     PeerList.NONE,
                     "a switchover is in progress");
         }
@@ -263,7 +276,7 @@ public final class GoalPlanner {
                     0,
                     0,
                     false,
-                    "",
+                    null,
                     PeerList.NONE,
                     "a drill is in progress");
         }
@@ -278,7 +291,7 @@ public final class GoalPlanner {
                 timeouts.leaseMillis(),
                 requiredAcks,
                 false,
-                "",
+                null,
                 peers(group, reports, timeouts),
                 "primary of epoch " + group.epoch());
     }
@@ -428,10 +441,10 @@ public final class GoalPlanner {
     }
 
     private static Goal observeGoal(long term, long epoch, String reason) {
-        return new Goal(term, epoch, TargetRole.OBSERVE, null, "", 0, 0, false, "", PeerList.NONE, reason);
+        return new Goal(term, epoch, TargetRole.OBSERVE, null, "", 0, 0, false, null, PeerList.NONE, reason);
     }
 
     static Goal fencedGoal(long term, Group group, String reason) {
-        return new Goal(term, group.epoch(), TargetRole.FENCED, null, "", 0, 0, false, "", PeerList.NONE, reason);
+        return new Goal(term, group.epoch(), TargetRole.FENCED, null, "", 0, 0, false, null, PeerList.NONE, reason);
     }
 }

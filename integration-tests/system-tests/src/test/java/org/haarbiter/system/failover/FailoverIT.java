@@ -10,6 +10,7 @@ import java.util.Objects;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.DataClient;
@@ -103,6 +104,21 @@ class FailoverIT {
                 TestClusterSpec.of(engine, workDir, separateHosts).withProfile(TestClusterSpec.LONG_LEASE_PROFILE))) {
             verifyLosslessFailover(
                     cluster, replacePrimary(cluster, fault, cluster.servers().dataClient(), 1));
+        }
+        WorkDirectories.delete(workDir);
+    }
+
+    @Test
+    void mariadbGroupWithoutWritesRecoversAfterFailover() throws IOException, SQLException {
+        Path workDir = workDirectory();
+        try (TestCluster cluster = TestCluster.open(
+                TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false).withMembers(2).withProfile(DEFAULT_PROFILE))) {
+            String primary = cluster.awaitPrimary(TIMEOUT).name();
+            cluster.database(primary).kill9();
+            cluster.api().await(TestCluster.GROUP, "has failed over", TIMEOUT, g -> !g.primary().equals(primary));
+            assertThat(cluster.recover(TIMEOUT).members()).allMatch(m -> m.replication().received().isEmpty());
+            cluster.api().await(TestCluster.GROUP, "has no replica that is catching up", TIMEOUT,
+                    g -> g.problems().stream().noneMatch(p -> p.code() == ProblemCode.REPLICA_CATCHING_UP));
         }
         WorkDirectories.delete(workDir);
     }
