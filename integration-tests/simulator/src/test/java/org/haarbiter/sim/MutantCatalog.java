@@ -352,8 +352,8 @@ final class MutantCatalog {
             mutant(
                     "a fenced member is never sealed",
                     agent("Reconciler"),
-                    "case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());",
-                    "case SEALED -> state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());\n"
+                    "case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());",
+                    "case SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());\n"
                             + "            case FENCED -> null;",
                     12_000),
             mutant(
