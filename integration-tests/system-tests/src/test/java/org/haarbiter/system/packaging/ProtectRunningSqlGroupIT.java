@@ -97,13 +97,13 @@ class ProtectRunningSqlGroupIT {
             assertUnchanged("settings while observed", settings, serverSettings());
             checkWrites("join", MAX_GAP_MILLIS);
 
-            hosts.next("hactl adopt", "y");
+            hosts.next("hactl adopt", "orders");
             checkWrites("adopt", MAX_GAP_MILLIS);
             assertThat(hosts.host(2).run("ha-agent leave").err()).contains("hactl release orders");
             System.out.println(hosts.host(3).run("hactl check").combined());
             failOverAndRebuild();
 
-            hosts.next("hactl release", "y");
+            hosts.next("hactl release", "orders");
             hosts.assertCompleted();
             checkWrites("release", MAX_GAP_MILLIS);
             softly.assertThat(primary()).as("the original primary").isEqualTo(1);
