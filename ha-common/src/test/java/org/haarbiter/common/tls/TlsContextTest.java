@@ -124,6 +124,8 @@ class TlsContextTest {
                 TlsContext.load(ca.issue("other", "EC", "ip:" + HOST + ",uri:ha-arbiter://eu/agent/g/other"));
         try (LinkServer server = server(masters);
                 LinkClient client = client(server, other)) {
+            // A heartbeat that waits for a slow handshake is dropped as stale.
+            await("the client connects", client::connected);
             // This heartbeat claims to come from member m of group g.
             client.send(heartbeat(1, ""));
             await("the connection is closed", () -> master.events.contains("disconnected"));
