@@ -118,8 +118,11 @@ final class TransitionViewBuilder {
         Transition adoption = snapshot.state().transitions().get(snapshot.name());
         if (managed) {
             steps.add("Stop managing the group, with " + target + " as its primary.");
-            notices.add("The group no longer fails over. Its names keep resolving to " + target + ", whatever happens to it, until you run 'hactl group forget "
+            notices.add("The group no longer fails over.");
+            if (snapshot.adopted().dns().publishedEpoch() > 0) {
+                notices.add("Its DNS names keep resolving to " + target + ", whatever happens to it, until you run 'hactl group forget "
                     + snapshot.name() + " --reason ...'.");
+            }
             if (adoption != null && !adoption.originalPrimary().equals(target)) {
                 notices.add("The servers' own configuration files date from when " + adoption.originalPrimary() + " was the primary. Update them before the next restart.");
             }

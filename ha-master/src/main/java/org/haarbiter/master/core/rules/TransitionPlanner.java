@@ -158,7 +158,8 @@ public final class TransitionPlanner {
             return restartReplica(replicasToRestart().first());
         }
         // The records are frozen from here on. A DNS server that is down delays the release, but does not prevent it.
-        if (group.dns().publishedEpoch() < group.epoch() && snapshot.phaseNanos() < Timeouts.nanos(10_000)) {
+        long published = group.dns().publishedEpoch();
+        if (published > 0 && published < group.epoch() && snapshot.phaseNanos() < Timeouts.nanos(10_000)) {
             return waiting("waiting for DNS to show " + group.primary());
         }
         // Otherwise commits would hang as soon as the replicas have their original settings.
