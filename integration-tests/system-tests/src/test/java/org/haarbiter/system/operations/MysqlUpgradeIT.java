@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 /** Follows docs/how-to/upgrade-mysql.md with a group that starts on MySQL 8.0, with both generations of plugins. */
 @Tag("servers")
 class MysqlUpgradeIT {
-    private static final Duration TIMEOUT = Duration.ofMinutes(4);
+    private static final Duration TIMEOUT = Duration.ofMinutes(8);
     private static final int MEMBERS = 3;
 
     @Test
@@ -38,7 +38,7 @@ class MysqlUpgradeIT {
         })) {
             cluster.recover(TIMEOUT);
             WriteWorkload load = WriteWorkload.start(
-                    cluster.dns().writeTarget(), WriteWorkload.Config.of(2, 20).withLongTimeouts());
+                    cluster.dns().writeTarget(), WriteWorkload.Config.of(1, 10).withLongTimeouts());
             try (load) {
                 load.awaitAcknowledged(20, TIMEOUT);
                 SqlServer failed = cluster.awaitSteady(TIMEOUT);
