@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
-import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -165,15 +164,6 @@ public final class DiskCanary implements AutoCloseable {
                 channel.write(block);
             }
             channel.force(true);
-        }
-    }
-
-    /** Deletes the file, once the server is no longer adopted. */
-    public void delete() throws EngineException {
-        try {
-            Files.deleteIfExists(file);
-        } catch (IOException e) {
-            throw new EngineException("cannot delete " + file + ": " + e, e);
         }
     }
 

@@ -82,7 +82,7 @@ final class RedisAdoptionPlan {
                     "It has no effect now, and could reject writes once min-replicas-max-lag is set."));
         }
         unmet().forEach(each -> changes.add(new ServerChange(each.name(), value(each.name()), each.desired(), Method.ONLINE, 1,
-                "With the current value: " + each.hazard()
+                "Otherwise " + Character.toLowerCase(each.hazard().charAt(0)) + each.hazard().substring(1)
                         + (each.name().equals("repl-backlog-size") ? " The backlog counts toward maxmemory." : ""))));
         return changes;
     }
@@ -91,7 +91,7 @@ final class RedisAdoptionPlan {
     static ServerChange fileChange(String current) {
         return new ServerChange("replicaof", current, FENCED, Method.CONFIG_FILE, 0,
                 "The server starts read-only until its agent assigns a role, so that an empty restart cannot erase the replicas."
-                        + " The agent also sets min-replicas-to-write, from the group's policy.");
+                        + " The agent also sets min-replicas-to-write: a primary that loses all replicas rejects writes until on-no-sync-replica decides.");
     }
 
     /** The lines for the end of the configuration file. */

@@ -271,7 +271,7 @@ final class RedisConfigChecks {
         if (!sentinels.isEmpty()) {
             problems.add(Problem.warning(
                     ProblemCode.REDIS_SENTINEL_ATTACHED,
-                    "A Redis Sentinel at " + sentinels.get(0).host() + " monitors this server and would fail it over too.",
+                    "A Redis Sentinel at " + sentinels.stream().map(SentinelDiscovery.Subscriber::host).sorted().findFirst().orElseThrow() + " monitors this server and would fail it over too.",
                     "Run 'hactl adopt' for the group, or SENTINEL REMOVE NAME on every Sentinel."));
         }
     }

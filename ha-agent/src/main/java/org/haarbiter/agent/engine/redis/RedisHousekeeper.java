@@ -10,7 +10,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.common.model.ConfigSnapshot;
@@ -128,12 +127,6 @@ final class RedisHousekeeper implements AutoCloseable {
         checkRequested.set(true);
         woken.set(true);
         LockSupport.unpark(thread);
-    }
-
-    void deleteCanary() throws EngineException {
-        if (canary != null) {
-            canary.delete();
-        }
     }
 
     boolean isAdopted() {

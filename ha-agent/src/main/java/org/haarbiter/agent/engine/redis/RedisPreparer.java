@@ -330,7 +330,6 @@ final class RedisPreparer implements ServerPreparer {
 
     @Override
     public void finishRelease() throws EngineException {
-        housekeeper.deleteCanary();
         originals.delete();
         beforeFirstCommand = null;
         recorded = false;

@@ -267,6 +267,8 @@ final class SentinelHandover {
         long end = Math.min(deadline, System.nanoTime() + REQUEST_NANOS);
         try (RedisConnection sentinel = connections.connectTo(monitor.sentinel(), connections.hasTls(), end)) {
             try {
+                // A short command first: before a login, a long one is a protocol error instead of NOAUTH.
+                sentinel.call(end, "SENTINEL", "MYID");
                 return sentinel.call(end, command);
             } catch (RedisException e) {
                 Credentials login = settings.sentinel().login() != null ? settings.sentinel().login() : monitor.account();

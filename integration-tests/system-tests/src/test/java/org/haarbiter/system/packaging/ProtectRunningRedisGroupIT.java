@@ -96,7 +96,7 @@ class ProtectRunningRedisGroupIT {
             List<String> files = collect("md5sum /etc/redis/redis.conf; stat -c '%U %G %a' /etc/redis/redis.conf");
             checkWrites("join", MAX_GAP_MILLIS);
 
-            softly.assertThat(hosts.next("hactl adopt", "y")).contains("sentinel monitor cache", "10.0.1.22:26379");
+            softly.assertThat(hosts.next("hactl adopt", "cache")).contains("sentinel monitor cache", "10.0.1.22:26379");
             assertThat(collect(SENTINEL + "MASTERS")).allMatch(String::isEmpty);
             checkWrites("adopt", MAX_GAP_MILLIS);
             String status = hosts.host(3).run("hactl check").combined();
@@ -108,7 +108,7 @@ class ProtectRunningRedisGroupIT {
             assertThat(run(1, REDIS + "ROLE")).startsWith("slave");
             hosts.await(1, "curl -sf 10.0.1.21:9201/replica");
 
-            hosts.next("hactl release", "y");
+            hosts.next("hactl release", "cache");
             hosts.assertCompleted();
             checkWrites("release", MAX_GAP_MILLIS);
             awaitSentinels();
