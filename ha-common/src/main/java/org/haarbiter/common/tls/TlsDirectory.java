@@ -5,11 +5,12 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
+import java.nio.file.SecureDirectoryStream;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
@@ -113,25 +114,32 @@ public record TlsDirectory(Path path) {
      */
     public void write(Path file, String text) throws IOException {
         PosixFileAttributes directory = Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
-        if (!directory.isDirectory()) {
-            throw new IOException(path + " must be a directory, and not a link to one");
-        }
-        Path temp = path.resolve(file.getFileName() + ".new");
-        Files.deleteIfExists(temp);
-        try (FileChannel channel = FileChannel.open(
-                temp,
-                Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
-            Channels.newOutputStream(channel).write(text.getBytes(StandardCharsets.UTF_8));
-            PosixFileAttributeView view =
-                    Files.getFileAttributeView(temp, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
-            if (!view.getOwner().equals(directory.owner())) {
-                view.setGroup(directory.group());
-                view.setOwner(directory.owner());
+        // The owner can replace the directory with a link at any time, so root must use one descriptor throughout.
+        try (DirectoryStream<Path> stream = Files.newDirectoryStream(path)) {
+            SecureDirectoryStream<Path> opened = (SecureDirectoryStream<Path>) stream;
+            Object openedKey = opened.getFileAttributeView(PosixFileAttributeView.class).readAttributes().fileKey();
+            if (!directory.fileKey().equals(openedKey)) {
+                throw new IOException(path + " must be a directory, and not a link to one");
             }
-            channel.force(true);
+            Path temp = Path.of(file.getFileName() + ".new");
+            if (Files.exists(path.resolve(temp), LinkOption.NOFOLLOW_LINKS)) {
+                opened.deleteFile(temp);
+            }
+            try (FileChannel channel = (FileChannel) opened.newByteChannel(
+                    temp,
+                    Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
+                Channels.newOutputStream(channel).write(text.getBytes(StandardCharsets.UTF_8));
+                PosixFileAttributeView view =
+                        opened.getFileAttributeView(temp, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+                if (!view.getOwner().equals(directory.owner())) {
+                    view.setGroup(directory.group());
+                    view.setOwner(directory.owner());
+                }
+                channel.force(true);
+            }
+            opened.move(temp, opened, file.getFileName());
         }
-        Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE);
         try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);
         }
