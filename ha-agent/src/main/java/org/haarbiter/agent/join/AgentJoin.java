@@ -63,9 +63,11 @@ final class AgentJoin {
     void run() throws IOException, JoinException {
         JoinToken token = JoinToken.resolve(options.text("--token"), options.path("--token-file"), System.getenv());
         ListeningProcess process = ServerSetups.find(options.number("--port", 65_535));
+        // Before the login, so that a process that only poses as a server is sent no password.
+        String unit = unit(process);
         try (ServerSetup setup = ServerSetups.open(process, options)) {
             JoinedServer server = new JoinedServer(
-                    setup.engine(), setup.port(), unit(process), process.user(), options.name("--account-prefix", "ha"), setup.configTarget());
+                    setup.engine(), setup.port(), unit, process.user(), options.name("--account-prefix", "ha"), setup.configTarget());
             JoinClient client = JoinClient.connect(master, token);
             AgentLayout layout = new AgentLayout(client.group());
             rejectConflicts(layout, server);

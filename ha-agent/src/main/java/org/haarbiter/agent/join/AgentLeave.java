@@ -18,7 +18,9 @@ final class AgentLeave {
     static void run(HostOptions options, HostChanges changes) throws IOException, JoinException {
         AgentLayout layout = select(options.operands());
         JoinedServer server = JoinedServer.read(layout);
-        try (ServerSetup setup = ServerSetups.open(ServerSetups.find(server.port()), options)) {
+        ListeningProcess process = ServerSetups.find(server.port());
+        process.requireUser(server.user());
+        try (ServerSetup setup = ServerSetups.open(process, options)) {
             if (isAdopted(layout, server, setup)) {
                 if (!options.has("--force")) {
                     throw new JoinException("The group " + layout.group() + " is adopted. Without its agent this server would stay"

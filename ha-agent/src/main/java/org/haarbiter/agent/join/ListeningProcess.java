@@ -106,6 +106,13 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
         return Files.getOwner(proc(pid, "")).getName();
     }
 
+    /** Any local user can take a stopped server's name and port, and would be sent the administrator's password. */
+    void requireUser(String expected) throws IOException, JoinException {
+        if (!user().equals(expected)) {
+            throw new JoinException(this + " runs as " + user() + " (must be " + expected + ", like the server that has joined).");
+        }
+    }
+
     String group() throws IOException {
         return Files.readAttributes(proc(pid, ""), PosixFileAttributes.class).group().getName();
     }

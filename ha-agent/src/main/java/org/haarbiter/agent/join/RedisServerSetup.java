@@ -41,7 +41,7 @@ final class RedisServerSetup implements ServerSetup {
         this.port = Integer.parseInt(session.setting("port"));
         this.dataDirectory = Path.of(session.setting("dir"));
         String aclFile = session.setting("aclfile");
-        this.accountFile = aclFile.isEmpty() ? configFile : dataDirectory.resolve(aclFile).toRealPath();
+        this.accountFile = aclFile.isEmpty() ? configFile : editableAclFile(dataDirectory.resolve(aclFile), process.user());
         String reported = session.configFile();
         if (reported.isEmpty() || !Files.isSameFile(Path.of(reported), configFile)) {
             throw new EngineException("--server-config must be the file that the server was started with ('" + reported + "'), got " + configFile + ".");
@@ -71,7 +71,7 @@ final class RedisServerSetup implements ServerSetup {
         InetAddress host = bound.getAddress().isAnyLocalAddress()
                 ? InetAddress.getByName(bound.getAddress().getAddress().length == 4 ? "127.0.0.1" : "::1")
                 : bound.getAddress();
-        Path configFile = configFile(process, options).toRealPath();
+        Path configFile = editableConfigFile(configFile(process, options), process.user());
         Credentials admin = options.admin();
         RedisAdminSession session = new RedisAdminSession(new HostPort(host.getHostAddress(), bound.getPort()), configFile);
         try {
@@ -100,6 +100,31 @@ final class RedisServerSetup implements ServerSetup {
             throw new JoinException("The service of " + process + " names no configuration file. Name it with --server-config.");
         }
         return Path.of(argument.group(1));
+    }
+
+    /** Resolves links, unless the server's user could have placed one to make root edit another user's file. */
+    static Path editableConfigFile(Path file, String serverUser) throws IOException, JoinException {
+        Path real = file.toRealPath();
+        if (!real.equals(file.normalize()) && !Files.getOwner(real).getName().equals(serverUser)) {
+            for (Path part = file.getParent(); part != null; part = part.getParent()) {
+                try {
+                    SqlConfigInstaller.requireTrusted(part);
+                } catch (JoinException e) {
+                    throw new JoinException(file + " leads to " + real + " through a link that another user can replace."
+                            + " If that is the server's file, name it with --server-config.", e);
+                }
+            }
+        }
+        return real;
+    }
+
+    /** The server reports this path, and must not be able to make root edit an arbitrary file. */
+    static Path editableAclFile(Path file, String serverUser) throws IOException, EngineException {
+        Path real = file.toRealPath();
+        if (!real.toString().endsWith(".acl") && !Files.getOwner(real).getName().equals(serverUser)) {
+            throw new EngineException("The server's aclfile is " + real + " (must belong to " + serverUser + ", or be named *.acl).");
+        }
+        return real;
     }
 
     private static JoinException failure(Exception e) {

@@ -102,7 +102,14 @@ record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nu
 
     /** Rejects a path that another user could redirect, and so make root write elsewhere. */
     static void requireTrusted(Path path) throws IOException, JoinException {
-        for (Path part = path.toRealPath(); part != null; part = part.getParent()) {
+        Path real = path.toRealPath();
+        for (Path part = path; part != null; part = part.getParent()) {
+            if (Files.isSymbolicLink(part)) {
+                requireTrusted(Objects.requireNonNull(part.getParent()));
+                requireTrusted(part.resolveSibling(Files.readSymbolicLink(part)));
+            }
+        }
+        for (Path part = real; part != null; part = part.getParent()) {
             String owner = Files.getOwner(part).getName();
             int mode = (Integer) Files.getAttribute(part, "unix:mode");
             boolean sticky = (mode & 01000) != 0;

@@ -6,11 +6,39 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** A join selects exactly one server, or explains why it cannot. */
 class ServerSetupsTest {
+    @Test
+    void rejectsAProcessOfAnotherUser() throws Exception {
+        ListeningProcess self = server((int) ProcessHandle.current().pid(), 3306);
+        self.requireUser(System.getProperty("user.name"));
+        assertThatThrownBy(() -> self.requireUser("other")).hasMessageContaining("must be other");
+    }
+
+    @Test
+    void serverCannotDirectRootToAnotherUsersFile(@TempDir Path directory) throws Exception {
+        Path victim = Files.createFile(directory.toRealPath().resolve("profile"));
+        Files.setPosixFilePermissions(victim, PosixFilePermissions.fromString("rw-r--r--"));
+        Path shared = Files.createDirectory(directory.resolve("shared"));
+        Files.setPosixFilePermissions(shared, PosixFilePermissions.fromString("rwxrwx---"));
+        Path link = Files.createSymbolicLink(shared.resolve("users.acl"), victim);
+        assertThatThrownBy(() -> RedisServerSetup.editableAclFile(link, "other")).hasMessageContaining("must belong to other");
+        assertThatThrownBy(() -> RedisServerSetup.editableConfigFile(link, "other")).hasMessageContaining("--server-config");
+        assertThatThrownBy(() -> SqlConfigInstaller.requireTrusted(link)).hasMessageContaining("writable only by root");
+        assertThat(RedisServerSetup.editableAclFile(link, System.getProperty("user.name"))).isEqualTo(victim);
+
+        Path trusted = Files.createSymbolicLink(directory.resolve("trusted"), victim.getFileName());
+        assertThat(RedisServerSetup.editableConfigFile(trusted, "other")).isEqualTo(victim);
+        SqlConfigInstaller.requireTrusted(Files.createSymbolicLink(directory.resolve("my.cnf"), trusted));
+    }
+
     @Test
     void readsListeningSockets() throws Exception {
         InetAddress loopback = InetAddress.getLoopbackAddress();
