@@ -1,15 +1,20 @@
 package org.haarbiter.cli.inspect;
 
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.inspect.ServerAssessment;
@@ -70,8 +75,13 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
         for (Map.Entry<Path, String> file : files.entrySet()) {
             try {
                 Files.createDirectories(file.getKey().getParent());
-                Files.createFile(file.getKey(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-                Files.writeString(file.getKey(), file.getValue());
+                // Opened only once: another user who owns the directory could replace the file with a link.
+                try (OutputStream out = Channels.newOutputStream(Files.newByteChannel(
+                        file.getKey(),
+                        Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))))) {
+                    out.write(file.getValue().getBytes(StandardCharsets.UTF_8));
+                }
             } catch (IOException e) {
                 throw new CliException(ExitCode.USAGE, "--write: " + file.getKey() + " cannot be written: " + e);
             }
