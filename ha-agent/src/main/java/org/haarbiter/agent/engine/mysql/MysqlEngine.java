@@ -251,7 +251,10 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     public void checkDynamicSettings(CheckRunner checks) throws MysqlException {
-        checks.runBlocking("semi-sync plugins", (session, deadline, found) -> plugins.check(found));
+        checks.runBlocking("semi-sync plugins", (session, deadline, found) -> {
+            plugins.check(found);
+            plugins.checkUpgrade(session.serverVersion(), found);
+        });
         MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), observer.hasSource());
         EventScheduler.check(checks, runningEvents);
     }

@@ -5,11 +5,12 @@ import java.util.List;
 import org.haarbiter.agent.engine.mysql.client.QueryResult;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerVersion;
 
 /**
  * The state of MySQL's semi-sync plugins, without which their variables do not exist. Each member needs both, because
  * it may become a primary or a replica. Before MySQL 9 each plugin also exists in a legacy generation, whose names have
- * "master" and "slave". The generations interoperate, but a server cannot load both generations of one plugin.
+ * "master" and "slave". The generations interoperate on MySQL 8, but a server cannot load both generations of one plugin.
  *
  * @param sourceLoaded true if commits can wait for acks
  * @param replicaLoaded true if the server can send acks
@@ -82,6 +83,16 @@ public record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boole
                     ProblemCode.SEMI_SYNC_PLUGIN_MISSING,
                     "rpl_semi_sync_replica is not loaded, so this server cannot acknowledge writes.",
                     "Run: " + installSql()));
+        }
+    }
+
+    /** Reports the legacy source plugin on the last series before MySQL 9, whose replicas ignore it (seen in 9.7). */
+    public void checkUpgrade(String serverVersion, ProblemCollector found) {
+        if (legacySource && ServerVersion.isAtLeast(serverVersion, 8, 4, 0)) {
+            found.addProblem(Problem.info(
+                    ProblemCode.VERSION_MISMATCH,
+                    "The server uses the legacy plugin rpl_semi_sync_master. MySQL 9 replicas would not acknowledge its commits.",
+                    "Replace it with rpl_semi_sync_source before any member is upgraded to MySQL 9."));
         }
     }
 

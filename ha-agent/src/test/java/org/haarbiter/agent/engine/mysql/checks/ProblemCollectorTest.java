@@ -12,6 +12,18 @@ import org.junit.jupiter.api.Test;
 class ProblemCollectorTest {
 
     @Test
+    void legacySourcePluginIsReportedFromMysql84() {
+        SemiSyncPlugins legacy = new SemiSyncPlugins(true, true, true, false, true, true);
+        ProblemCollector found = new ProblemCollector();
+        legacy.checkUpgrade("8.0.33", found);
+        new SemiSyncPlugins(true, true, true, false, false, true).checkUpgrade("8.4.2", found);
+        assertThat(found.problems()).isEmpty();
+
+        legacy.checkUpgrade("8.4.2", found);
+        assertThat(found.problems()).extracting(Problem::code).containsExactly(ProblemCode.VERSION_MISMATCH);
+    }
+
+    @Test
     void delayedReplicaIsPromotedLastButNotBlocked() {
         ProblemCollector found = new ProblemCollector();
         found.addReplicationDelay(3_600, "STOP SLAVE");
