@@ -75,11 +75,14 @@ class SqlAdoptionIT {
     static void startMaster() throws Exception {
         cluster = RESOURCES.add(TestCluster.open(new TestClusterSpec(
                 Engine.REDIS, 2, RESOURCES.workDir(), false, 1, "wan", "bounded", "adoption: manual\n")));
+        // Only the master is needed.
+        cluster.servers().group().servers().forEach(server -> cluster.agent(server.name()).kill9());
     }
 
     @AfterEach
     void stopGroup() throws IOException {
         for (SqlServer server : servers) {
+            cluster.agent(server.name()).kill9();
             server.close();
         }
     }
@@ -302,7 +305,7 @@ class SqlAdoptionIT {
         private final ScheduledExecutorService executor = Executors.newSingleThreadScheduledExecutor();
         private long nextId = 1;
         private long lastNanos = System.nanoTime();
-        private final Future<?> task = executor.scheduleWithFixedDelay(this::write, 0, 30, TimeUnit.MILLISECONDS);
+        private final Future<?> task = executor.scheduleWithFixedDelay(this::write, 0, 50, TimeUnit.MILLISECONDS);
 
         private void write() {
             String id = String.valueOf(nextId++);
