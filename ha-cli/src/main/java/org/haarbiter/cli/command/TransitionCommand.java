@@ -169,12 +169,13 @@ abstract class TransitionCommand extends ArbiterCommand {
     /** Returns the reason for a rejection; null if the group has started, or has finished since its plan was shown. */
     private @Nullable String start(AdminClient client, String group, String auditReason) throws CliException {
         long start = System.nanoTime();
-        while (!awaitPlan(client, group).view().state().equals("done")) {
+        for (int attempt = 1; !awaitPlan(client, group).view().state().equals("done"); attempt++) {
             CommandResult result = submit(client, command(group, noSwitchover, hactl().context().user(), auditReason)).result();
             if (result.accepted()) {
                 break;
             }
-            if (System.nanoTime() - start > REPORT_BLOCKED_NANOS) {
+            // On an overloaded host the plans can expire during the first attempt.
+            if (attempt > 1 && System.nanoTime() - start > REPORT_BLOCKED_NANOS) {
                 return result.message();
             }
             pause();

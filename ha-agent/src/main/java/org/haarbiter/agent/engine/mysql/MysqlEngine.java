@@ -255,7 +255,7 @@ public final class MysqlEngine extends SqlEngine {
             plugins.check(found);
             plugins.checkUpgrade(session.serverVersion(), found);
         });
-        MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), observer.hasSource());
+        MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), observer.hasSource(), !runningEvents.isManaged() || runningEvents.schedulerRuns());
         EventScheduler.check(checks, runningEvents);
     }
 

@@ -57,7 +57,7 @@ class SqlAdoptionIT {
     /** The lines of the testkit's configuration that prepare a server for the arbiter. */
     private static final Pattern PREPARED = Pattern.compile("(binlog_format|log_\\w+_updates|gtid_|enforce_gtid|sync_|innodb_flush|"
             + "(super_)?read_only|offline_mode|skip_\\w+_start|rpl_semi|init_rpl|\\w+_net_timeout|event_sch|plugin_load|"
-            + "replica_parallel|performance_schema_error_size).*");
+            + "replica_parallel|performance_schema_(error_size|instrument)).*");
 
     private static final Pattern POSITION = Pattern.compile("gtid_(.*_pos|binlog_state|executed|purged|owned)");
     private static final Pattern CHANNEL_OPTION = Pattern.compile("(?i).*(_Host|_User|Retry|Retry_Count|_SSL_.*|Using_Gtid|Auto_Position|public_key|_Running|heartbeat_period)");
@@ -112,7 +112,9 @@ class SqlAdoptionIT {
         try (StickyWriter writer = startAgentsAndWriter()) {
             primary().executeAsRoot("SET GLOBAL enforce_gtid_consistency=WARN", "BEGIN", "INSERT INTO app.ticks VALUES ()",
                     "INSERT INTO app.legacy VALUES (1)", "COMMIT", "DROP TABLE app.legacy", "SET GLOBAL enforce_gtid_consistency=OFF");
-            assertThat(HactlRunner.capture(cluster, "adopt", group, "--yes").toString()).contains("would fail with GTIDs");
+            HactlRunner.capture(cluster, "adopt", group, "--yes", "--wait-timeout", "1");
+            Path log = cluster.agents().configFile(primary().name()).resolveSibling("log");
+            Polling.await("the adoption has stopped", TIMEOUT).until(() -> Files.readString(log).contains("would fail with GTIDs"));
             assertThat(primary().queryAsRoot("SELECT @@enforce_gtid_consistency")).isEqualTo("WARN");
             primary().executeAsRoot("TRUNCATE performance_schema.events_errors_summary_global_by_error");
 
@@ -205,7 +207,7 @@ class SqlAdoptionIT {
 
     private void transition(String command, StickyWriter writer, String... options) throws Exception {
         writer.maxGapMillis.set(0);
-        CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes").flatMap(a -> a.equals("adopt") ? Stream.of(a, "--ignore-unmanaged-replicas") : Stream.of(a)), Stream.of(options)).toArray(String[]::new));
+        CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes"), Stream.of(options)).toArray(String[]::new));
         System.out.println(output.out());
         assertThat(output.exitCode()).as(output.toString()).isZero();
         writer.awaitWrite();
@@ -220,7 +222,7 @@ class SqlAdoptionIT {
     private void failOver(StickyWriter writer) throws Exception {
         SqlServer failed = awaitSteady();
         awaitTick(failed);
-        System.out.println(HactlRunner.capture(cluster, "check", group).out());
+        Polling.await("the checks pass", TIMEOUT).untilAsserted(() -> assertThat(HactlRunner.capture(cluster, "check", group).out()).containsPattern(group + " +ok"));
         // Without a commit in flight, so that the server can rejoin without a rebuild.
         try (Connection root = failed.connectAsRoot(); Statement statement = root.createStatement()) {
             statement.execute("LOCK TABLES app.writes READ, app.ticks READ");

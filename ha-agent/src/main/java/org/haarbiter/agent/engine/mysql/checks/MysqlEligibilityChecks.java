@@ -50,13 +50,16 @@ public final class MysqlEligibilityChecks {
      *
      * @param user the agent's account
      * @param hasSource true if the server has a source in its group
+     * @param needsScheduler false if the scheduler is known to be off on the primary, so that its events are dormant
      */
-    public static void checkDynamicSettings(CheckRunner checks, String user, boolean hasSource) throws MysqlException {
+    public static void checkDynamicSettings(CheckRunner checks, String user, boolean hasSource, boolean needsScheduler) throws MysqlException {
         checks.runBlocking(
                 "replication settings",
                 (session, deadline, found) -> checkVariables(session, hasSource, deadline, found));
         checks.runBlocking("replication filters", MysqlEligibilityChecks::checkFilters);
-        checks.runAdvisory("event scheduler", MysqlEligibilityChecks::checkScheduler);
+        if (needsScheduler) {
+            checks.runAdvisory("event scheduler", MysqlEligibilityChecks::checkScheduler);
+        }
         checks.runAdvisory("redo log status", MysqlEligibilityChecks::checkRedoLog);
         if (hasSource) {
             checks.runAdvisory(

@@ -52,7 +52,7 @@ public final class RemoteSqlChecks implements CheckRunner {
         if (dialect == SqlDialect.MYSQL) {
             runBlocking("semi-sync plugins", (session, deadline, found) ->
                     SemiSyncPlugins.of(session.run(SemiSyncPlugins.SQL, deadline).get(0)).check(found));
-            MysqlEligibilityChecks.checkDynamicSettings(this, AGENT_USER, hasSource);
+            MysqlEligibilityChecks.checkDynamicSettings(this, AGENT_USER, hasSource, true);
             MysqlEligibilityChecks.checkStaticSettings(this, AGENT_USER);
         } else {
             MariadbEligibilityChecks.checkDynamicSettings(this, hasSource);

@@ -72,7 +72,16 @@ final class OnlineChanges {
     }
 
     private void requireNoGtidViolations(SqlServerState server) throws EngineException, MysqlException {
-        long end = System.nanoTime() + (server.isReplica() ? 0 : GTID_WATCH_NANOS);
+        if (server.isReplica()) {
+            return;
+        }
+        String countsErrors = "SELECT 1 FROM performance_schema.setup_instruments WHERE NAME='error' AND ENABLED='YES'"
+                + " AND @@performance_schema AND @@performance_schema_error_size>0";
+        if (session.run(countsErrors, deadline).get(0).isEmpty()) {
+            throw new EngineException("The agent cannot see violations of GTID consistency, because the performance schema does not"
+                    + " count errors. If the server's error log shows none, run: SET GLOBAL enforce_gtid_consistency=ON");
+        }
+        long end = System.nanoTime() + GTID_WATCH_NANOS;
         do {
             pause("the workload has been checked for GTID consistency", deadline);
             QueryResult errors = session.run("SELECT ERROR_NAME, LAST_SEEN FROM " + ERROR_SUMMARY

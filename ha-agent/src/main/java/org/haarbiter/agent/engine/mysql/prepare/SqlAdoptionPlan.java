@@ -79,7 +79,8 @@ public final class SqlAdoptionPlan {
             steps.add(SqlStep.set(server, GTID_CONSISTENCY, "OFF", "WARN", 1, ""));
         }
         if (!consistency.equals("ON")) {
-            steps.add(SqlStep.set(server, GTID_CONSISTENCY, "WARN", "ON", 2,
+            // Replicas follow once the primary has passed the check, or a violation could stop their appliers.
+            steps.add(SqlStep.set(server, GTID_CONSISTENCY, "WARN", "ON", server.isReplica() ? 3 : 2,
                             "Statements that are unsafe with GTIDs fail, such as a write to a MyISAM table in an InnoDB transaction.")
                     .requiring(SqlStep.Precondition.NO_GTID_VIOLATIONS));
             undoSteps.add(SqlStep.set(server, GTID_CONSISTENCY, "ON", consistency, SqlReleasePlan.LAST_STAGE, ""));
@@ -120,8 +121,7 @@ public final class SqlAdoptionPlan {
 
     /** True unless the server was evidently started with the arbiter's settings. The value of read_only does not show that. */
     boolean needsConfigFile() {
-        return needsGtids() || !restarts.isEmpty() || RequiredSetting.of(server.dialect()).stream()
-                .anyMatch(setting -> setting.method() == Method.CONFIG_FILE && setting.isViolatedBy(server.variable(setting.name())));
+        return needsGtids() || !restarts.isEmpty() || !server.startedFenced();
     }
 
     /** All changes, in order; empty if the server is ready. */

@@ -22,6 +22,7 @@ public final class SqlServerState {
     private final Map<String, String> variables;
     private final SemiSyncPlugins semiSync;
     private final QueryResult channels;
+    private final boolean startedFenced;
 
     /** The row of the default channel; -1 if the server has no source. */
     private final int channelRow;
@@ -32,6 +33,10 @@ public final class SqlServerState {
         this.variables = toMap(results.get(0));
         this.semiSync = SemiSyncPlugins.of(results.get(0));
         this.channels = results.get(1);
+        // SET GLOBAL hides where read_only came from, so a value that is typical of the arbiter's configuration must confirm it.
+        this.startedFenced = isMysql()
+                ? isOn("skip_replica_start")
+                : !results.get(2).variable("READ_ONLY").equals("COMPILE-TIME") && variable("innodb_flush_log_at_trx_commit").equals("3");
         this.channelRow = IntStream.range(0, channels.size())
                 .filter(row -> channelName(row).isEmpty() && !channels.text(row, translate("Source_Host")).isEmpty())
                 .findFirst()
@@ -41,7 +46,8 @@ public final class SqlServerState {
     /** Reads the state before the deadline ({@link System#nanoTime}). Needs only the privilege to see the replica status. */
     public static SqlServerState read(MysqlConnection session, long deadlineNanos) throws MysqlException {
         String version = session.serverVersion();
-        String channelsSql = SqlDialect.ofVersion(version) == SqlDialect.MYSQL ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS";
+        String channelsSql = SqlDialect.ofVersion(version) == SqlDialect.MYSQL ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS;SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN"
+                + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME='READ_ONLY'";
         return new SqlServerState(version, session.run("SHOW GLOBAL VARIABLES;" + channelsSql, deadlineNanos));
     }
 
@@ -108,6 +114,11 @@ public final class SqlServerState {
             missing.put("clone", "mysql_clone.so");
         }
         return missing;
+    }
+
+    /** True if the server appears to have been started with the arbiter's configuration. */
+    boolean startedFenced() {
+        return startedFenced;
     }
 
     boolean isReplica() {
