@@ -38,6 +38,7 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.TestAccount;
+import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.TestCluster;
@@ -208,14 +209,13 @@ class SqlAdoptionIT {
     private void transition(String command, StickyWriter writer, String... options) throws Exception {
         writer.maxGapMillis.set(0);
         CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes"), Stream.of(options)).toArray(String[]::new));
-        System.out.println(output.out());
         assertThat(output.exitCode()).as(output.toString()).isZero();
         writer.awaitWrite();
         System.out.println("longest write gap of " + command + ": " + writer.maxGapMillis + " ms");
     }
 
     private SqlServer awaitSteady() {
-        String name = cluster.api().awaitSteady(group, TIMEOUT);
+        String name = cluster.api().await(group, "has three healthy members", TIMEOUT, view -> ArbiterApi.isRecovered(view, 3)).primary();
         return servers.stream().filter(server -> server.name().equals(name)).findFirst().orElseThrow();
     }
 
@@ -314,7 +314,6 @@ class SqlAdoptionIT {
             try (Connection connection = Jdbc.connect(servers.get(target).url(TestAccount.APPLICATION)); Statement statement = connection.createStatement()) {
                 statement.execute("INSERT INTO app.writes VALUES (" + id + ")");
                 long now = System.nanoTime();
-                if (now - lastNanos > 600_000_000) System.out.println("GAP " + (now - lastNanos) / 1_000_000 + " until " + java.time.Instant.now());
                 maxGapMillis.accumulateAndGet((now - lastNanos) / 1_000_000, Math::max);
                 lastNanos = now;
                 acknowledged.add(id);
