@@ -90,12 +90,18 @@ final class SystemdContainer implements AutoCloseable {
             List<String> mounts = switch (fields[1]) {
                 case "" -> List.of("", "unified");
                 case "name=systemd" -> List.of("systemd");
+                case "cpu", "cpu,cpuacct" -> List.of("cpu");
                 default -> List.of();
             };
             for (String mount : mounts) {
                 Path parent = Path.of("/sys/fs/cgroup", mount, fields[2]);
                 if (Files.exists(parent.resolve("cgroup.procs"))) {
                     controlGroups.add(Files.createDirectory(parent.resolve(machine)));
+                    if (mount.equals("cpu")) {
+                        // Outside such a group, the kernel's autogroups give each service an equal share and ignore the
+                        // units' Nice=. The weight is that of the four or so services that a container runs.
+                        Files.writeString(parent.resolve(machine).resolve("cpu.shares"), "4096");
+                    }
                 }
             }
         }
