@@ -77,6 +77,7 @@ final class TransitionViewBuilder {
         boolean restartPrimary = restarts.remove(primary);
         addStep(steps, "Apply the online changes on ", members.needing(Method.ONLINE));
         addStep(steps, "Restart, one at a time: ", restarts);
+        addStep(steps, "Install the configuration file on ", members.needing(Method.CONFIG_FILE));
         if (snapshot.group() == null) {
             steps.add("Start managing the group, with " + primary + " as its primary.");
             PositionKind kind = members.report(primary).positionKind();
@@ -91,7 +92,6 @@ final class TransitionViewBuilder {
                 notices.add(primary + " has only one semi-sync replica. While that restarts, commits may wait for the current semi-sync timeout.");
             }
         }
-        addStep(steps, "Install the configuration file on ", members.needing(Method.CONFIG_FILE));
         if (restartPrimary && noSwitchover) {
             notices.add(primary + " stays the primary, and is not restarted. Repeat the command without --no-switchover to finish.");
         } else if (restartPrimary) {

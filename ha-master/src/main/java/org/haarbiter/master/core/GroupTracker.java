@@ -487,7 +487,9 @@ final class GroupTracker {
 
     void onProposed(LogEntry entry, long nowNanos) {
         pending = entry;
-        if (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted) {
+        // Until the entry is committed, the goals would still make the outdated primary a second writer.
+        boolean outdated = adopted != null && epochs.hasUnmanagedWriter(adopted);
+        if (!outdated && (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted)) {
             epochs.confirm();
         }
         backoff.reset();

@@ -26,6 +26,7 @@ public final class EpochReports {
         private final HostPort address;
         private EpochStamp stamp = EpochStamp.NONE;
         private long probedAfterSequence = -1;
+        private boolean writable;
 
         /** When the agent last appeared, or reported a new stamp or a new response from any leader. */
         private long changedNanos;
@@ -60,6 +61,7 @@ public final class EpochReports {
             agent.changedNanos = arrivedNanos;
         }
         agent.arrivedNanos = arrivedNanos;
+        agent.writable = memberReport.writable();
         return newer;
     }
 
@@ -78,7 +80,14 @@ public final class EpochReports {
 
     /** True if decisions may be based on the log, provided that no agent is {@linkplain #unknownTo ahead of it}. */
     public boolean isConfirmed(Group group) {
-        return confirmed || enoughReported(group);
+        return confirmed || (enoughReported(group) && !hasUnmanagedWriter(group));
+    }
+
+    /** True if the log is unconfirmed, no agent has a stamp (as after a release), and a member other than its primary is writable. */
+    public boolean hasUnmanagedWriter(Group group) {
+        return !confirmed
+                && agents.values().stream().allMatch(agent -> agent.stamp.epoch() == 0)
+                && agents.values().stream().anyMatch(agent -> agent.writable && !agent.member.equals(group.primary()));
     }
 
     /**

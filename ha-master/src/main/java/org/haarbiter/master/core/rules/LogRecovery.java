@@ -25,10 +25,10 @@ import org.jspecify.annotations.Nullable;
 public final class LogRecovery {
     private LogRecovery() {}
 
-    /** True if an agent of the adopted group reports a decision that is missing from the log. */
+    /** True if an agent of the adopted group reports a decision or a primary that is missing from the log. */
     public static boolean isOutdated(GroupSnapshot snapshot) {
         Group group = snapshot.group();
-        return group != null && !snapshot.epochs().unknownTo(group).isEmpty();
+        return group != null && (!snapshot.epochs().unknownTo(group).isEmpty() || snapshot.epochs().hasUnmanagedWriter(group));
     }
 
     /** {@link Rule#LOG_OUTDATED}. */
@@ -85,6 +85,12 @@ public final class LogRecovery {
                 .filter(member -> !stamps.containsKey(member))
                 .toList();
         Remedy promote = Remedy.manualAdoption(snapshot, "", "If no other member has newer data");
+        if (snapshot.epochs().hasUnmanagedWriter(group)) {
+            return new Block(
+                    "no agent has a role, and a member other than " + group.primary()
+                            + " is writable; the log may have been restored from a backup that predates a release",
+                    promote);
+        }
         return new Block(
                 "since this master started, too few agents have reported to rule out an epoch newer than "
                         + group.epoch() + ", which would be missing from a log restored from a backup",

@@ -97,6 +97,10 @@ public final class TransitionPlanner {
             return restartReplica(replicasToRestart().first());
         }
         Verdict verdict = AdoptionRule.checkRequested(snapshot, transition.request().actor(), false);
+        if (verdict instanceof Verdict.Fire && !members.needing(Method.CONFIG_FILE).isEmpty()) {
+            // Before any failover is possible: a replaced primary must not restart writable.
+            return installConfigFile();
+        }
         return verdict instanceof Verdict.Fire fire ? new NextStep(fire.entry(), fire.message(), false) : blocked(verdict.message());
     }
 
@@ -109,7 +113,7 @@ public final class TransitionPlanner {
             }
         }
         if (!members.needing(Method.CONFIG_FILE).isEmpty()) {
-            return assign(Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the configuration file");
+            return installConfigFile();
         }
         String broken = members.notReplicating();
         if (broken != null) {
@@ -121,15 +125,15 @@ public final class TransitionPlanner {
         if (!restarts.isEmpty()) {
             return restartReplica(restarts.first());
         }
+        if (group.requiredAcks() < group.desiredAcks() && !group.replicas().isEmpty()) {
+            return waiting("waiting for the replicas to acknowledge commits");
+        }
         boolean primaryPending = members.needing(Method.RESTART).contains(group.primary());
         if (primaryPending && !transition.request().noSwitchover()) {
             return switchOver(group, null);
         }
         if (acksSuspended()) {
             return setAcksSuspended(false);
-        }
-        if (group.requiredAcks() < group.desiredAcks() && !group.replicas().isEmpty()) {
-            return waiting("waiting for the replicas to acknowledge commits");
         }
         SortedSet<String> behind = members.matching(member -> !members.report(member).historyComplete());
         if (!behind.isEmpty()) {
@@ -191,6 +195,10 @@ public final class TransitionPlanner {
 
     /** A release, once the group is no longer managed, or if its adoption did not get that far. */
     private NextStep restore() {
+        String obstacle = restoreObstacle();
+        if (obstacle != null) {
+            return blocked(obstacle);
+        }
         if (!replicasToRestart().isEmpty()) {
             return restartReplica(replicasToRestart().first());
         }
@@ -207,6 +215,29 @@ public final class TransitionPlanner {
         }
         return complete("released" + (members.primary().isEmpty() ? "" : "; the primary is " + describe(members.primary()))
                 + (pending.isEmpty() ? "" : "; some settings of " + String.join(", ", pending) + " are restored only by the next restart"));
+    }
+
+    /** Why restoring the settings would leave the group without a writer, or could break its replication; null if neither. */
+    private @Nullable String restoreObstacle() {
+        Group released = snapshot.state().releasedGroup(snapshot.name());
+        if (released != null
+                && members.names().contains(released.primary())
+                && members.matching(member -> members.report(member).writable()).isEmpty()) {
+            return "no member is writable, and the group is no longer managed (" + released.primary()
+                    + " was the primary); enable writes on the server that has the newest data";
+        }
+        SortedSet<String> receiving = members.matching(member -> members.report(member).receiving());
+        if (receiving.isEmpty()
+                || members.needing(Method.ONLINE).isEmpty()
+                || !members.matching(member -> AdoptionRule.isRoot(members.report(member))).isEmpty()) {
+            return null;
+        }
+        return receiving.first() + " replicates from " + members.report(receiving.first()).source()
+                + ", whose agent does not report; start that agent, because both servers must be restored together";
+    }
+
+    private NextStep installConfigFile() {
+        return assign(Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the configuration file");
     }
 
     private NextStep applyOnline() {
