@@ -185,7 +185,8 @@ final class RouteTable {
                     "/v1/enrollments",
                     Access.ADMIN,
                     EnrollmentsView.class,
-                    "Returns the join tokens, without their secrets, and the certificates that the masters have issued.",
+                    "Returns the join tokens, without their secrets, and the certificates that the masters have issued."
+                            + " The status is 404 if the masters issue no certificates.",
                     (handlers, call) -> handlers.query(backend -> backend.enrollments(call.flag(LOCAL))),
                     LOCAL),
             Route.get(

@@ -225,11 +225,13 @@ class AdminApiTest {
 
         for (Operation operation : operations()) {
             Response response = send(operation.method(), operation.path(), ADMIN, operation.body());
-            assertDescribed(operation, response, 200);
+            // These masters have certificates of an external CA. MasterJoinIT has masters that issue their own.
+            int status = operation.template().equals("/v1/enrollments") ? 404 : 200;
+            assertDescribed(operation, response, status);
             for (JsonNode parameter : operation.node().path("parameters")) {
                 if (parameter.path("in").asText().equals("query")) {
                     String path = operation.path() + "?" + exampleQuery(parameter);
-                    assertDescribed(operation, send("GET", path, ADMIN, ""), 200);
+                    assertDescribed(operation, send("GET", path, ADMIN, ""), status);
                 }
             }
         }
