@@ -77,7 +77,7 @@ final class TransitionViewBuilder {
         boolean restartPrimary = restarts.remove(primary);
         addStep(steps, "Apply the online changes on ", members.needing(Method.ONLINE));
         addStep(steps, "Restart, one at a time: ", restarts);
-        addStep(steps, "Install the configuration file on ", members.needing(Method.CONFIG_FILE));
+        addStep(steps, "Install the arbiter's configuration on ", members.needing(Method.CONFIG_FILE));
         if (snapshot.group() == null) {
             steps.add("Start managing the group, with " + primary + " as its primary.");
             PositionKind kind = members.report(primary).positionKind();
@@ -128,7 +128,7 @@ final class TransitionViewBuilder {
             }
         }
         addStep(steps, "Restore the online settings on ", members.needing(Method.ONLINE));
-        addStep(steps, "Remove the configuration file on ", members.needing(Method.CONFIG_FILE));
+        addStep(steps, "Remove the arbiter's configuration on ", members.needing(Method.CONFIG_FILE));
     }
 
     private static String switchoverNotice(TransitionMembers members) {

@@ -208,7 +208,7 @@ public final class TransitionPlanner {
         Action last = transition.assignment().action();
         SortedSet<String> pending = members.matching(member -> !members.changes(member).isEmpty());
         if (!members.needing(Method.CONFIG_FILE).isEmpty() || (last != Action.CONFIGURE && last != Action.FINISH)) {
-            return assign(Action.CONFIGURE, 0, members.names(), "removing the configuration file");
+            return assign(Action.CONFIGURE, 0, members.names(), "removing the arbiter's configuration");
         }
         if (last != Action.FINISH) {
             return assign(Action.FINISH, 0, members.matching(member -> !pending.contains(member)), "deleting the stored original settings");
@@ -237,7 +237,7 @@ public final class TransitionPlanner {
     }
 
     private NextStep installConfigFile() {
-        return assign(Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the configuration file");
+        return assign(Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the arbiter's configuration");
     }
 
     private NextStep applyOnline() {
