@@ -39,7 +39,9 @@ public record CliEnvironment(
                 environment,
                 environment.containsKey("HA_CONFIG")
                         ? List.of(Path.of(environment.get("HA_CONFIG")))
-                        : List.of(Path.of(home, ".config", "ha-arbiter", "hactl.yaml"), Path.of("/etc/ha-arbiter/hactl.yaml")),
+                        : List.of(
+                                Path.of(home, ".config", "ha-arbiter", "hactl.yaml"),
+                                Path.of("/etc/ha-arbiter/hactl.yaml")),
                 CurrentUser.of(environment),
                 isTerminal(0) && isTerminal(1),
                 new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset())),

@@ -277,7 +277,8 @@ public final class AgentCore {
         MemberReport report = report();
         // The last switchover of a release waits for what the replicas have applied, not only received.
         boolean appliedAwaited = goal != null && goal.task() != null && isPositionAwaited();
-        return lastReport.isOutdated(report, isPositionAwaited(), probes.probeStartNanos()) || (appliedAwaited && lastReport.hasAppliedMore(report));
+        return lastReport.isOutdated(report, isPositionAwaited(), probes.probeStartNanos())
+                || (appliedAwaited && lastReport.hasAppliedMore(report));
     }
 
     /**
@@ -357,7 +358,8 @@ public final class AgentCore {
     /** Stops enforcing a role, and leaves the server as it is. The agent then behaves as if it had never been adopted. */
     private void onRelease(HeartbeatResponse response, long nowNanos) {
         Goal release = response.goal();
-        // A restored log may repeat a release that a later adoption has superseded. A running step, above all a fence, would change
+        // A restored log may repeat a release that a later adoption has superseded. A running step, above all a fence,
+        // would change
         // the server after the masters have stopped managing it, so they must see its result first.
         if (release.epoch() < stamp.epoch() || !reconciler.isIdle()) {
             return;

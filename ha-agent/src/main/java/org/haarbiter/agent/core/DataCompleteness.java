@@ -176,10 +176,7 @@ final class DataCompleteness {
             confirmStart(current, goal);
             updateCaughtUp(current, goal);
             updateRelayLogIntact(current, goal);
-            if (!complete
-                    && current.receiving()
-                    && current.applying()
-                    && goal.primaryPosition() != null) {
+            if (!complete && current.receiving() && current.applying() && goal.primaryPosition() != null) {
                 complete = covers(current.received(), goal.primaryPosition());
             }
         }
@@ -206,9 +203,7 @@ final class DataCompleteness {
     }
 
     private void updateCaughtUp(Observation current, Goal goal) {
-        if (caughtUp
-                || goal.role() != TargetRole.REPLICA
-                || goal.primaryPosition() == null) {
+        if (caughtUp || goal.role() != TargetRole.REPLICA || goal.primaryPosition() == null) {
             return;
         }
         if (catchUpTarget.isEmpty()) {

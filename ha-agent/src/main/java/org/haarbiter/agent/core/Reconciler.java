@@ -372,10 +372,7 @@ final class Reconciler {
         return complete || (rebuiltEpoch == goal.epoch() && nowNanos < rebuildNotBeforeNanos)
                 ? null
                 : new Step.Rebuild(
-                        goal.epoch(),
-                        Objects.requireNonNull(goal.source()),
-                        primaryPosition,
-                        hasOwnData(server));
+                        goal.epoch(), Objects.requireNonNull(goal.source()), primaryPosition, hasOwnData(server));
     }
 
     private @Nullable Step primaryStep(Observation server, long fullResponseNanos, Goal goal, long nowNanos) {

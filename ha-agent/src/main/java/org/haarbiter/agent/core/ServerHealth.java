@@ -53,7 +53,8 @@ public record ServerHealth(
                 && server.writable()
                 && reconciler.reflectsWritesEnabled(probes.respondedNanos())
                 && !reconciler.isFencing();
-        // A load balancer must keep working before adoption and after a release. A new member of an adopted group has an epoch.
+        // A load balancer must keep working before adoption and after a release. A new member of an adopted group has
+        // an epoch.
         boolean observed = running && goal != null && goal.role() == TargetRole.OBSERVE && goal.epoch() == 0;
         boolean managedReplica = running
                 && goal != null

@@ -96,16 +96,18 @@ final class AdoptionMarker {
     /** Deletes the marker, after any write that is still queued. The result fails with an {@link UncheckedIOException}. */
     CompletableFuture<Void> delete() {
         writtenInstance = "";
-        return CompletableFuture.runAsync(() -> {
-            Path parent = directory.get();
-            try {
-                if (parent != null && Files.exists(parent.resolve(name), LinkOption.NOFOLLOW_LINKS)) {
-                    DurableFiles.delete(parent.resolve(name));
-                }
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        }, diskExecutor);
+        return CompletableFuture.runAsync(
+                () -> {
+                    Path parent = directory.get();
+                    try {
+                        if (parent != null && Files.exists(parent.resolve(name), LinkOption.NOFOLLOW_LINKS)) {
+                            DurableFiles.delete(parent.resolve(name));
+                        }
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                },
+                diskExecutor);
     }
 
     /** The problem if the last attempt to read or write the marker failed; otherwise null. */

@@ -502,8 +502,15 @@ public final class AgentLoop implements AutoCloseable {
         return switch (step.kind()) {
             case FENCE -> fenceExecutor;
             case REBUILD -> rebuildExecutor;
-            case DRAIN, KILL, SEAL, SERVE_REPLICAS, PROMOTE, FINISH_PROMOTION, FOLLOW, DISCONNECT_CLIENTS, SET_REQUIRED_ACKS ->
-                commandExecutor;
+            case DRAIN,
+                    KILL,
+                    SEAL,
+                    SERVE_REPLICAS,
+                    PROMOTE,
+                    FINISH_PROMOTION,
+                    FOLLOW,
+                    DISCONNECT_CLIENTS,
+                    SET_REQUIRED_ACKS -> commandExecutor;
         };
     }
 

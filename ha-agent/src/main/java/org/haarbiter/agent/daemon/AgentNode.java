@@ -7,8 +7,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -284,7 +284,8 @@ public final class AgentNode implements AutoCloseable {
             adoptionDeletion = null;
             preparation.update(goal, report);
         } else if (forgetAdoption()) {
-            // The result of the task tells the masters that neither the next agent nor the stop hook would fence the server.
+            // The result of the task tells the masters that neither the next agent nor the stop hook would fence the
+            // server.
             preparation.update(goal, report);
         }
         if (report.state() == ServerState.RUNNING || report.state() == ServerState.REJECTING) {
@@ -309,7 +310,8 @@ public final class AgentNode implements AutoCloseable {
         CompletableFuture<Void> deletion = adoptionDeletion;
         if (deletion == null || deletion.isCompletedExceptionally()) {
             storedStamp = EpochStamp.NONE;
-            deletion = CompletableFuture.allOf(adoption.delete(), CompletableFuture.runAsync(this::deleteEpoch, epochWriter))
+            deletion = CompletableFuture.allOf(
+                            adoption.delete(), CompletableFuture.runAsync(this::deleteEpoch, epochWriter))
                     .whenComplete((done, error) -> loop.post(() -> onAdoptionDeleted(error)));
             adoptionDeletion = deletion;
         }

@@ -124,7 +124,8 @@ final class PreflightCheck {
             results.add(new Result("certificates", problems));
         }
         TlsDirectory directory = settings.tls() == null ? null : settings.tls().directory();
-        for (HostPort master : (directory == null ? Roster.EMPTY : directory.roster()).agentAddresses(settings.masters())) {
+        for (HostPort master :
+                (directory == null ? Roster.EMPTY : directory.roster()).agentAddresses(settings.masters())) {
             results.add(checkMaster(master, tls, settings.identity()));
         }
         return results;

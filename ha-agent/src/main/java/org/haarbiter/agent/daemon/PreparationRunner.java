@@ -56,7 +56,8 @@ final class PreparationRunner implements AutoCloseable {
     private final Path restartFile;
 
     private final Ticker ticker;
-    private final ExecutorService executor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-preparation"));
+    private final ExecutorService executor =
+            Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-preparation"));
 
     private volatile boolean busy;
     private volatile long dueNanos;
@@ -99,9 +100,12 @@ final class PreparationRunner implements AutoCloseable {
     }
 
     /** The result of the current task for this server process; null if there is none yet. */
-    @Nullable PreparationStatus status(String serverInstance) {
+    @Nullable
+    PreparationStatus status(String serverInstance) {
         Result last = result;
-        return last != null && last.task().equals(current) && last.instance().equals(serverInstance) ? last.status() : null;
+        return last != null && last.task().equals(current) && last.instance().equals(serverInstance)
+                ? last.status()
+                : null;
     }
 
     private void submit(Runnable work) {
@@ -129,9 +133,13 @@ final class PreparationRunner implements AutoCloseable {
                 }
                 planned = instance;
                 changes = preparer.plan(task.purpose(), PLAN_TIMEOUT);
-                replicas = task.id() == 0 && task.purpose() == Purpose.ADOPTION ? preparer.connectedReplicas(PLAN_TIMEOUT) : List.of();
+                replicas = task.id() == 0 && task.purpose() == Purpose.ADOPTION
+                        ? preparer.connectedReplicas(PLAN_TIMEOUT)
+                        : List.of();
                 if (task.action() == Action.APPLY_ONLINE
-                        && changes.stream().anyMatch(change -> change.method() == Method.ONLINE && change.stage() <= task.stage())) {
+                        && changes.stream()
+                                .anyMatch(
+                                        change -> change.method() == Method.ONLINE && change.stage() <= task.stage())) {
                     completed = null;
                 }
             }
@@ -147,7 +155,9 @@ final class PreparationRunner implements AutoCloseable {
             LOG.warn("{} failed: {}", describe(task), error);
         }
         lastError = error;
-        result = new Result(task, planned,
+        result = new Result(
+                task,
+                planned,
                 new PreparationStatus(task.id(), task.purpose(), changes, error, resolve(report.source()), replicas));
         dueNanos = ticker.nanos() + (error.isEmpty() ? REFRESH_NANOS : RETRY_NANOS);
     }
@@ -175,7 +185,8 @@ final class PreparationRunner implements AutoCloseable {
         if (!task.instance().equals(report.instance())) {
             return;
         }
-        if (isPrimary(report) || (role != TargetRole.OBSERVE && role != TargetRole.REPLICA && role != TargetRole.FENCED)) {
+        if (isPrimary(report)
+                || (role != TargetRole.OBSERVE && role != TargetRole.REPLICA && role != TargetRole.FENCED)) {
             throw new EngineException("the server is not restarted, because it is or may become the primary");
         }
         if (task.purpose() == Purpose.ADOPTION) {
@@ -188,7 +199,8 @@ final class PreparationRunner implements AutoCloseable {
         failedRestart = null;
     }
 
-    private void restartAndForget(ServerPreparer preparer, Purpose purpose, boolean resumeReplication) throws EngineException, IOException {
+    private void restartAndForget(ServerPreparer preparer, Purpose purpose, boolean resumeReplication)
+            throws EngineException, IOException {
         try {
             preparer.restart(purpose, resumeReplication, RESTART_TIMEOUT);
         } finally {
@@ -210,7 +222,10 @@ final class PreparationRunner implements AutoCloseable {
             LOG.info("completing the restart that the previous agent began");
             restartAndForget(preparer, Purpose.valueOf(fields[0]), Boolean.parseBoolean(fields[1]));
         } catch (EngineException | IOException | RuntimeException e) {
-            LOG.error("cannot complete the restart recorded in {}; start the server and its replication manually", restartFile, e);
+            LOG.error(
+                    "cannot complete the restart recorded in {}; start the server and its replication manually",
+                    restartFile,
+                    e);
         }
     }
 
@@ -234,7 +249,9 @@ final class PreparationRunner implements AutoCloseable {
     }
 
     private static String describe(PreparationTask task) {
-        return (task.purpose() + " task " + task.action()).toLowerCase(Locale.ROOT).replace('_', '-');
+        return (task.purpose() + " task " + task.action())
+                .toLowerCase(Locale.ROOT)
+                .replace('_', '-');
     }
 
     /** Interrupts the running task. Thread-safe. */

@@ -20,7 +20,9 @@ import org.jspecify.annotations.Nullable;
  * @param configureCommand installs the settings on its standard input so that the server reads them last; empty input removes them
  */
 public record ServerCommands(
-        @Nullable String stopCommand, @Nullable String startCommand, @Nullable String configureCommand) {
+        @Nullable String stopCommand,
+        @Nullable String startCommand,
+        @Nullable String configureCommand) {
     /** No commands. */
     public static final ServerCommands NONE = new ServerCommands(null, null, null);
 
@@ -51,7 +53,11 @@ public record ServerCommands(
 
     /** Runs {@code configure-command} with these configuration lines; no lines remove the installed ones. */
     public void configure(List<String> lines, long deadlineNanos) throws EngineException {
-        run("server.configure-command", configureCommand, lines.isEmpty() ? "" : String.join("\n", lines) + "\n", deadlineNanos);
+        run(
+                "server.configure-command",
+                configureCommand,
+                lines.isEmpty() ? "" : String.join("\n", lines) + "\n",
+                deadlineNanos);
     }
 
     /**

@@ -32,8 +32,19 @@ import org.snakeyaml.engine.v2.common.FlowStyle;
 final class AgentJoin {
     static final String HEADER = "# Written by 'ha-agent join', and removed by 'ha-agent leave'.\n";
     static final List<String> OPTIONS = List.of(
-            "--token", "--token-file", "--site", "--member", "--address", "--port", "--socket", "--unit", "--server-config",
-            "--admin-credentials-file", "--account-prefix", "--port-offset", "--dry-run");
+            "--token",
+            "--token-file",
+            "--site",
+            "--member",
+            "--address",
+            "--port",
+            "--socket",
+            "--unit",
+            "--server-config",
+            "--admin-credentials-file",
+            "--account-prefix",
+            "--port-offset",
+            "--dry-run");
 
     private static final int AGENT_PORT = 7401;
     private static final int BACKUP_PORT = 7404;
@@ -55,7 +66,9 @@ final class AgentJoin {
         this.options = options;
         this.changes = changes;
         this.master = HostPort.parse(options.operands().get(0));
-        this.member = options.name("--member", Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0).split("\\.", 2)[0]);
+        this.member = options.name(
+                "--member",
+                Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0).split("\\.", 2)[0]);
         this.site = options.name("--site", "default");
         this.portOffset = options.number("--port-offset", 50_000);
     }
@@ -67,12 +80,17 @@ final class AgentJoin {
         String unit = unit(process);
         try (ServerSetup setup = ServerSetups.open(process, options)) {
             JoinedServer server = new JoinedServer(
-                    setup.engine(), setup.port(), unit, process.user(), options.name("--account-prefix", "ha"), setup.configTarget());
+                    setup.engine(),
+                    setup.port(),
+                    unit,
+                    process.user(),
+                    options.name("--account-prefix", "ha"),
+                    setup.configTarget());
             JoinClient client = JoinClient.connect(master, token);
             AgentLayout layout = new AgentLayout(client.group());
             rejectConflicts(layout, server);
-            changes.note("Found " + setup.description() + " on port " + server.port() + ": " + server.unit() + ", user " + server.user()
-                    + ", data in " + setup.dataDirectory() + ".");
+            changes.note("Found " + setup.description() + " on port " + server.port() + ": " + server.unit() + ", user "
+                    + server.user() + ", data in " + setup.dataDirectory() + ".");
             if (Files.exists(layout.settings())) {
                 rejoin(client, layout, server);
             } else {
@@ -80,16 +98,19 @@ final class AgentJoin {
             }
             changes.execute("systemctl", "daemon-reload");
             changes.execute("systemctl", "enable", "--now", layout.unit());
-            changes.note(options.has("--dry-run")
-                    ? "This was a dry run. Nothing was changed."
-                    : "Joined the group " + layout.group() + ". A new group is only observed. When all its members have joined, run"
-                            + " on a master: hactl adopt " + layout.group());
+            changes.note(
+                    options.has("--dry-run")
+                            ? "This was a dry run. Nothing was changed."
+                            : "Joined the group " + layout.group()
+                                    + ". A new group is only observed. When all its members have joined, run"
+                                    + " on a master: hactl adopt " + layout.group());
         }
     }
 
     private String unit(ListeningProcess process) throws IOException, JoinException {
         if (!Files.isDirectory(Path.of("/run/systemd/system")) || !Files.isExecutable(Path.of(AgentLayout.PROGRAM))) {
-            throw new JoinException("This command needs systemd and " + AgentLayout.PROGRAM + " (package ha-arbiter-agent).");
+            throw new JoinException(
+                    "This command needs systemd and " + AgentLayout.PROGRAM + " (package ha-arbiter-agent).");
         }
         String given = options.text("--unit");
         if (given == null) {
@@ -103,7 +124,8 @@ final class AgentJoin {
 
     private static void rejectConflicts(AgentLayout layout, JoinedServer server) throws IOException, JoinException {
         if (Files.exists(layout.settings()) && !Files.exists(layout.serverFile())) {
-            throw new JoinException(layout.settings() + " exists, and was not written by this command. Stop that agent and remove the file first.");
+            throw new JoinException(layout.settings()
+                    + " exists, and was not written by this command. Stop that agent and remove the file first.");
         }
         for (AgentLayout other : AgentLayout.joined()) {
             int port = JoinedServer.read(other).port();
@@ -116,13 +138,20 @@ final class AgentJoin {
 
     /** Replaces the certificate, which may have expired. The settings are kept, because the operator may have edited them. */
     private void rejoin(JoinClient client, AgentLayout layout, JoinedServer server) throws IOException, JoinException {
-        Map<?, ?> settings = (Map<?, ?>) new Load(LoadSettings.builder().build()).loadFromString(Files.readString(layout.settings()));
+        Map<?, ?> settings = (Map<?, ?>)
+                new Load(LoadSettings.builder().build()).loadFromString(Files.readString(layout.settings()));
         String host = HostPort.parse(String.valueOf(settings.get("address"))).host();
         Map<String, String> current = Map.of(
-                "--member", String.valueOf(settings.get("member")), "--site", String.valueOf(settings.get("site")), "--address", host);
+                "--member",
+                String.valueOf(settings.get("member")),
+                "--site",
+                String.valueOf(settings.get("site")),
+                "--address",
+                host);
         for (Map.Entry<String, String> option : current.entrySet()) {
             if (options.has(option.getKey()) && !option.getValue().equals(options.text(option.getKey()))) {
-                throw new JoinException("This server has joined with " + option.getKey() + " " + option.getValue() + ". Run 'ha-agent leave' first.");
+                throw new JoinException("This server has joined with " + option.getKey() + " " + option.getValue()
+                        + ". Run 'ha-agent leave' first.");
             }
         }
         Path ca = new TlsDirectory(layout.tlsDirectory()).ca();
@@ -133,12 +162,14 @@ final class AgentJoin {
         changes.note("  kept: " + layout.settings() + " and the accounts, from an earlier join");
     }
 
-    private void install(JoinClient client, AgentLayout layout, ListeningProcess process, ServerSetup setup, JoinedServer server)
+    private void install(
+            JoinClient client, AgentLayout layout, ListeningProcess process, ServerSetup setup, JoinedServer server)
             throws IOException, JoinException {
         String host = Objects.requireNonNullElse(options.text("--address"), client.localAddress());
         InetAddress address = InetAddress.getByName(host);
         if (!process.listensOn(address, server.port())) {
-            throw new JoinException("The server does not listen on " + new HostPort(host, server.port()) + ", only on " + process.addresses()
+            throw new JoinException("The server does not listen on " + new HostPort(host, server.port()) + ", only on "
+                    + process.addresses()
                     + ". The other members must reach it: use --address, or change the server's bind address.");
         }
         for (int port : List.of(AGENT_PORT, BACKUP_PORT, HEALTH_PORT)) {
@@ -148,7 +179,8 @@ final class AgentJoin {
 
         AgentEnrollment enrollment = enroll(client, layout, server, member, host);
         Credentials agent = new Credentials(server.agentUser(), password(enrollment.groupSecret(), "agent"));
-        Credentials replication = new Credentials(server.replicationUser(), password(enrollment.groupSecret(), "replication"));
+        Credentials replication =
+                new Credentials(server.replicationUser(), password(enrollment.groupSecret(), "replication"));
         setup.install(agent, replication, changes);
         // Only now, so that a leave never drops accounts that were rejected as another's.
         changes.write(layout.serverFile(), HEADER + yaml(server.toSettings()));
@@ -177,12 +209,29 @@ final class AgentJoin {
         if (options.has("--dry-run")) {
             enrollment = new AgentEnrollment(layout.group(), List.of(), "", "", "");
         } else {
-            HostChanges.run("install", "-d", "-m", "750", "-o", server.user(), layout.stateDirectory().toString());
+            HostChanges.run(
+                    "install",
+                    "-d",
+                    "-m",
+                    "750",
+                    "-o",
+                    server.user(),
+                    layout.stateDirectory().toString());
             // As that user, who could have placed a link there.
-            HostChanges.run("runuser", "-u", server.user(), "--", "mkdir", "-p", "-m", "700", layout.tlsDirectory().toString());
+            HostChanges.run(
+                    "runuser",
+                    "-u",
+                    server.user(),
+                    "--",
+                    "mkdir",
+                    "-p",
+                    "-m",
+                    "700",
+                    layout.tlsDirectory().toString());
             enrollment = client.enrollAgent(name, List.of(host), layout.tlsDirectory());
         }
-        changes.report("obtain a certificate for " + layout.group() + "/" + name + " at " + host + "; the key stays in " + layout.tlsDirectory());
+        changes.report("obtain a certificate for " + layout.group() + "/" + name + " at " + host + "; the key stays in "
+                + layout.tlsDirectory());
         return enrollment;
     }
 
@@ -192,20 +241,24 @@ final class AgentJoin {
      */
     private static String password(String groupSecret, String purpose) {
         try {
-            byte[] digest = MessageDigest.getInstance("SHA-256").digest((purpose + ":" + groupSecret).getBytes(StandardCharsets.UTF_8));
+            byte[] digest = MessageDigest.getInstance("SHA-256")
+                    .digest((purpose + ":" + groupSecret).getBytes(StandardCharsets.UTF_8));
             return "Ha1-Zq7_" + Base64.getUrlEncoder().encodeToString(digest).substring(0, 24);
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every JDK has SHA-256", e);
         }
     }
 
-    private static String dropIn(AgentLayout layout, ListeningProcess process, ServerSetup setup) throws IOException, JoinException {
+    private static String dropIn(AgentLayout layout, ListeningProcess process, ServerSetup setup)
+            throws IOException, JoinException {
         String data = setup.dataDirectory().toString();
         // The server reports this path, and must not be able to add lines to a unit.
         if (!data.matches("/[^\\p{Cntrl}\"\\\\%]*")) {
-            throw new JoinException("The data directory '" + data + "' must be absolute, without quotes, backslashes and percent signs.");
+            throw new JoinException("The data directory '" + data
+                    + "' must be absolute, without quotes, backslashes and percent signs.");
         }
-        return HEADER + """
+        return HEADER
+                + """
                 [Unit]
                 Wants=%1$s
                 After=%1$s
@@ -216,7 +269,12 @@ final class AgentJoin {
                 StateDirectory=
                 StateDirectory=ha-arbiter/%4$s
                 ReadWritePaths="%5$s"
-                """.formatted(layout.helperSocketUnit(), process.user(), process.group(), layout.stateDirectory().getFileName(), data)
+                """.formatted(
+                                layout.helperSocketUnit(),
+                                process.user(),
+                                process.group(),
+                                layout.stateDirectory().getFileName(),
+                                data)
                 + setup.unitSettings().stream().map(line -> line + "\n").collect(Collectors.joining());
     }
 
@@ -235,7 +293,8 @@ final class AgentJoin {
         root.put("agent-address", new HostPort(host, AGENT_PORT + portOffset).toString());
         root.put("health", new HostPort(host, HEALTH_PORT + portOffset).toString());
         root.put("metrics", "127.0.0.1:" + (METRICS_PORT + portOffset));
-        root.put("masters", enrollment.masters().stream().map(HostPort::toString).toList());
+        root.put(
+                "masters", enrollment.masters().stream().map(HostPort::toString).toList());
         root.put("state-directory", layout.stateDirectory().toString());
         root.put("engine", setup.engine());
         root.put("server", server);
@@ -248,6 +307,10 @@ final class AgentJoin {
     }
 
     private static String yaml(Map<String, Object> values) {
-        return new Dump(DumpSettings.builder().setDefaultFlowStyle(FlowStyle.BLOCK).setSplitLines(false).build()).dumpToString(values);
+        return new Dump(DumpSettings.builder()
+                        .setDefaultFlowStyle(FlowStyle.BLOCK)
+                        .setSplitLines(false)
+                        .build())
+                .dumpToString(values);
     }
 }

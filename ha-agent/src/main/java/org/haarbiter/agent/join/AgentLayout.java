@@ -15,7 +15,8 @@ record AgentLayout(String group) {
 
     AgentLayout {
         if (!NameSyntax.NAME.matcher(group).matches()) {
-            throw new IllegalArgumentException("the group must be " + NameSyntax.NAME_EXPECTED + ", got '" + group + "'");
+            throw new IllegalArgumentException(
+                    "the group must be " + NameSyntax.NAME_EXPECTED + ", got '" + group + "'");
         }
     }
 
@@ -25,7 +26,8 @@ record AgentLayout(String group) {
             return List.of();
         }
         try (Stream<Path> directories = Files.list(SETTINGS.resolve("joined"))) {
-            return directories.sorted()
+            return directories
+                    .sorted()
                     .filter(directory -> Files.exists(directory.resolve("server.yaml")))
                     .map(directory -> new AgentLayout(String.valueOf(directory.getFileName())))
                     .toList();

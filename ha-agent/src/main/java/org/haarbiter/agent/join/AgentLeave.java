@@ -23,8 +23,10 @@ final class AgentLeave {
         try (ServerSetup setup = ServerSetups.open(process, options)) {
             if (isAdopted(layout, server, setup)) {
                 if (!options.has("--force")) {
-                    throw new JoinException("The group " + layout.group() + " is adopted. Without its agent this server would stay"
-                            + " read-only after a restart, and commits could hang. Run 'hactl release " + layout.group() + "' first.");
+                    throw new JoinException(
+                            "The group " + layout.group() + " is adopted. Without its agent this server would stay"
+                                    + " read-only after a restart, and commits could hang. Run 'hactl release "
+                                    + layout.group() + "' first.");
                 }
                 changes.note("  kept: the server settings of the adoption; the server still starts fenced");
             }
@@ -36,16 +38,26 @@ final class AgentLeave {
         if (Files.exists(socketUnit)) {
             changes.execute("systemctl", "stop", layout.helperSocketUnit());
         }
-        for (Path path : List.of(socketUnit, layout.helperServiceFile(), layout.dropIn(), layout.stateDirectory().resolve("epoch"), layout.directory())) {
+        for (Path path : List.of(
+                socketUnit,
+                layout.helperServiceFile(),
+                layout.dropIn(),
+                layout.stateDirectory().resolve("epoch"),
+                layout.directory())) {
             changes.delete(path);
         }
         changes.execute("systemctl", "daemon-reload");
-        changes.note("  kept: " + layout.stateDirectory() + ", with the key for a later join and any exported errant transactions");
-        changes.note(options.has("--dry-run") ? "This was a dry run. Nothing was changed." : "Left the group " + layout.group() + ".");
+        changes.note("  kept: " + layout.stateDirectory()
+                + ", with the key for a later join and any exported errant transactions");
+        changes.note(
+                options.has("--dry-run")
+                        ? "This was a dry run. Nothing was changed."
+                        : "Left the group " + layout.group() + ".");
     }
 
     private static AgentLayout select(List<String> operands) throws IOException, JoinException {
-        List<String> groups = AgentLayout.joined().stream().map(AgentLayout::group).toList();
+        List<String> groups =
+                AgentLayout.joined().stream().map(AgentLayout::group).toList();
         if (groups.isEmpty()) {
             throw new JoinException("No server of this host has joined a group.");
         }
@@ -56,10 +68,14 @@ final class AgentLeave {
         return new AgentLayout(selected.get(0));
     }
 
-    private static boolean isAdopted(AgentLayout layout, JoinedServer server, ServerSetup setup) throws IOException, JoinException {
-        try (DirectoryStream<Path> markers = Files.newDirectoryStream(setup.dataDirectory(), ".ha-arbiter-adopted." + layout.group() + ".*")) {
-            // Original values exist from the first step of an adoption. A release keeps at most one, for the binary log.
-            return markers.iterator().hasNext() || ServerSetups.installer(layout, server).isInstalled()
+    private static boolean isAdopted(AgentLayout layout, JoinedServer server, ServerSetup setup)
+            throws IOException, JoinException {
+        try (DirectoryStream<Path> markers =
+                Files.newDirectoryStream(setup.dataDirectory(), ".ha-arbiter-adopted." + layout.group() + ".*")) {
+            // Original values exist from the first step of an adoption. A release keeps at most one, for the binary
+            // log.
+            return markers.iterator().hasNext()
+                    || ServerSetups.installer(layout, server).isInstalled()
                     || new OriginalSettings(layout.stateDirectory()).read().size() > 1;
         } catch (EngineException e) {
             throw new JoinException(String.valueOf(e.getMessage()), e);

@@ -80,7 +80,9 @@ final class HostChanges {
             if (owner == null) {
                 Files.setPosixFilePermissions(temp, PosixFilePermissions.fromString("rw-r--r--"));
             } else {
-                Files.setOwner(temp, file.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName(owner));
+                Files.setOwner(
+                        temp,
+                        file.getFileSystem().getUserPrincipalLookupService().lookupPrincipalByName(owner));
             }
             DurableFiles.syncFile(temp);
             Files.move(temp, file, StandardCopyOption.ATOMIC_MOVE);

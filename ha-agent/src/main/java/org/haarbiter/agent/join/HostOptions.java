@@ -28,7 +28,8 @@ record HostOptions(List<String> operands, Map<String, String> values) {
             String[] parts = argument.split("=", 2);
             String name = parts[0];
             if (!known.contains(name)) {
-                throw new IllegalArgumentException("unknown option '" + name + "' (must be one of " + String.join(", ", known) + ")");
+                throw new IllegalArgumentException(
+                        "unknown option '" + name + "' (must be one of " + String.join(", ", known) + ")");
             }
             boolean flag = FLAGS.contains(name);
             String value = parts.length == 2 ? parts[1] : flag || !remaining.hasNext() ? "" : remaining.next();
@@ -60,7 +61,8 @@ record HostOptions(List<String> operands, Map<String, String> values) {
     String name(String option, String defaultValue) {
         String value = values.getOrDefault(option, defaultValue);
         if (!NameSyntax.NAME.matcher(value).matches()) {
-            throw new IllegalArgumentException(option + " must be " + NameSyntax.NAME_EXPECTED + ", got '" + value + "'");
+            throw new IllegalArgumentException(
+                    option + " must be " + NameSyntax.NAME_EXPECTED + ", got '" + value + "'");
         }
         return value;
     }

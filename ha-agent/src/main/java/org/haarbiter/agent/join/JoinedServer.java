@@ -12,7 +12,8 @@ import org.haarbiter.common.settings.SettingsReader;
  * @param user the server's operating system user
  * @param configTarget see {@link ServerSetup#configTarget}
  */
-record JoinedServer(String engine, int port, String unit, String user, String accountPrefix, List<String> configTarget) {
+record JoinedServer(
+        String engine, int port, String unit, String user, String accountPrefix, List<String> configTarget) {
 
     static JoinedServer read(AgentLayout layout) {
         return SettingsReader.file(layout.serverFile())
@@ -27,8 +28,18 @@ record JoinedServer(String engine, int port, String unit, String user, String ac
 
     Map<String, Object> toSettings() {
         return new TreeMap<>(Map.of(
-                "engine", engine, "port", port, "unit", unit, "user", user, "account-prefix", accountPrefix,
-                "config-target", String.join("\n", configTarget)));
+                "engine",
+                engine,
+                "port",
+                port,
+                "unit",
+                unit,
+                "user",
+                user,
+                "account-prefix",
+                accountPrefix,
+                "config-target",
+                String.join("\n", configTarget)));
     }
 
     String agentUser() {

@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * @param addresses the TCP addresses on which it listens
  */
 record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets, List<InetSocketAddress> addresses) {
-    private static final Pattern SERVICE = Pattern.compile("/system\\.slice/(?:[^/\n]+\\.slice/)*([^/\n]+\\.service)$", Pattern.MULTILINE);
+    private static final Pattern SERVICE =
+            Pattern.compile("/system\\.slice/(?:[^/\n]+\\.slice/)*([^/\n]+\\.service)$", Pattern.MULTILINE);
 
     /** Reads a process. Sockets of other network namespaces, such as a container's, are omitted. */
     static ListeningProcess read(int pid) throws IOException {
@@ -54,17 +55,21 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
                 addresses.add(address(row[1]));
             }
         }
-        return new ListeningProcess(pid, List.of(Files.readString(proc(pid, "cmdline")).split("\0", -1)), unixSockets, addresses);
+        return new ListeningProcess(
+                pid, List.of(Files.readString(proc(pid, "cmdline")).split("\0", -1)), unixSockets, addresses);
     }
 
-    private static List<String[]> sockets(String table, String listening, int inodeColumn, Set<String> targets) throws IOException {
+    private static List<String[]> sockets(String table, String listening, int inodeColumn, Set<String> targets)
+            throws IOException {
         Path file = Path.of("/proc/net", table);
         if (!Files.exists(file)) {
             return List.of();
         }
         try (Stream<String> lines = Files.lines(file, StandardCharsets.ISO_8859_1)) {
             return lines.map(line -> line.strip().split(" +", -1))
-                    .filter(row -> row.length > inodeColumn && row[3].equals(listening) && targets.contains("socket:[" + row[inodeColumn] + "]"))
+                    .filter(row -> row.length > inodeColumn
+                            && row[3].equals(listening)
+                            && targets.contains("socket:[" + row[inodeColumn] + "]"))
                     .toList();
         }
     }
@@ -76,7 +81,8 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
         for (int i = 0; i < colon; i += 8) {
             bytes.putInt(HexFormat.fromHexDigits(hex, i, i + 8));
         }
-        return new InetSocketAddress(InetAddress.getByAddress(bytes.array()), Integer.parseInt(hex.substring(colon + 1), 16));
+        return new InetSocketAddress(
+                InetAddress.getByAddress(bytes.array()), Integer.parseInt(hex.substring(colon + 1), 16));
     }
 
     private static Path proc(int pid, String name) {
@@ -84,12 +90,18 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
     }
 
     List<Integer> ports() {
-        return addresses.stream().map(InetSocketAddress::getPort).distinct().sorted().toList();
+        return addresses.stream()
+                .map(InetSocketAddress::getPort)
+                .distinct()
+                .sorted()
+                .toList();
     }
 
     boolean listensOn(InetAddress host, int port) {
         return addresses.stream()
-                .anyMatch(bound -> bound.getPort() == port && (bound.getAddress().isAnyLocalAddress() || bound.getAddress().equals(host)));
+                .anyMatch(bound -> bound.getPort() == port
+                        && (bound.getAddress().isAnyLocalAddress()
+                                || bound.getAddress().equals(host)));
     }
 
     /** The value of {@code NAME=VALUE} on the command line; null if there is none. */
@@ -109,18 +121,22 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
     /** Any local user can take a stopped server's name and port, and would be sent the administrator's password. */
     void requireUser(String expected) throws IOException, JoinException {
         if (!user().equals(expected)) {
-            throw new JoinException(this + " runs as " + user() + " (must be " + expected + ", like the server that has joined).");
+            throw new JoinException(
+                    this + " runs as " + user() + " (must be " + expected + ", like the server that has joined).");
         }
     }
 
     String group() throws IOException {
-        return Files.readAttributes(proc(pid, ""), PosixFileAttributes.class).group().getName();
+        return Files.readAttributes(proc(pid, ""), PosixFileAttributes.class)
+                .group()
+                .getName();
     }
 
     /** The service that exists to run this process. A service that merely started it, such as cron, does not count. */
     String unit() throws IOException, JoinException {
         Matcher service = SERVICE.matcher(Files.readString(proc(pid, "cgroup")));
-        if (service.find() && HostChanges.unitProperty(service.group(1), "MainPID").equals(Integer.toString(pid))) {
+        if (service.find()
+                && HostChanges.unitProperty(service.group(1), "MainPID").equals(Integer.toString(pid))) {
             return service.group(1);
         }
         throw new JoinException(this + " is not the main process of a systemd service. Name its service with --unit.");

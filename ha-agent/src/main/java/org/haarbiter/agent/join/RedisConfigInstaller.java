@@ -41,7 +41,8 @@ final class RedisConfigInstaller implements ConfigInstaller {
     public void install(List<String> lines) throws IOException, JoinException {
         for (String line : lines) {
             if (!ALLOWED.matcher(line).matches()) {
-                throw new JoinException("The line for '" + line.split(" ", 2)[0] + "' is not one that an adoption or a release writes.");
+                throw new JoinException("The line for '" + line.split(" ", 2)[0]
+                        + "' is not one that an adoption or a release writes.");
             }
         }
         replace(BLOCK, lines.isEmpty() ? "" : BEGIN + String.join("\n", lines) + "\n" + END);
@@ -51,7 +52,9 @@ final class RedisConfigInstaller implements ConfigInstaller {
     @Override
     public boolean isInstalled() throws IOException {
         try (FileChannel channel = open()) {
-            return BLOCK.matcher(read(channel)).results().anyMatch(block -> block.group().contains("\nreplicaof 127.0.0.1 1\n"));
+            return BLOCK.matcher(read(channel))
+                    .results()
+                    .anyMatch(block -> block.group().contains("\nreplicaof 127.0.0.1 1\n"));
         }
     }
 
@@ -90,7 +93,8 @@ final class RedisConfigInstaller implements ConfigInstaller {
     }
 
     private static void write(FileChannel channel, String text, int from) throws IOException {
-        Channels.newOutputStream(channel.position(from)).write(text.substring(from).getBytes(StandardCharsets.ISO_8859_1));
+        Channels.newOutputStream(channel.position(from))
+                .write(text.substring(from).getBytes(StandardCharsets.ISO_8859_1));
         channel.truncate(text.length()).force(true);
     }
 
@@ -103,9 +107,12 @@ final class RedisConfigInstaller implements ConfigInstaller {
 
     private SeekableByteChannel open(SecureDirectoryStream<Path> directory, int depth) throws IOException {
         if (depth == file.getNameCount() - 1) {
-            return directory.newByteChannel(file.getName(depth), Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS));
+            return directory.newByteChannel(
+                    file.getName(depth),
+                    Set.of(StandardOpenOption.READ, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS));
         }
-        try (SecureDirectoryStream<Path> next = directory.newDirectoryStream(file.getName(depth), LinkOption.NOFOLLOW_LINKS)) {
+        try (SecureDirectoryStream<Path> next =
+                directory.newDirectoryStream(file.getName(depth), LinkOption.NOFOLLOW_LINKS)) {
             return open(next, depth + 1);
         }
     }

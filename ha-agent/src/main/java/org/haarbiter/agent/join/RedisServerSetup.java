@@ -33,7 +33,9 @@ final class RedisServerSetup implements ServerSetup {
     private final Path accountFile;
     private final Path dataDirectory;
 
-    private RedisServerSetup(RedisAdminSession session, ListeningProcess process, Path configFile, @Nullable Credentials admin) throws EngineException, IOException {
+    private RedisServerSetup(
+            RedisAdminSession session, ListeningProcess process, Path configFile, @Nullable Credentials admin)
+            throws EngineException, IOException {
         this.session = session;
         this.process = process;
         this.configFile = configFile;
@@ -41,13 +43,16 @@ final class RedisServerSetup implements ServerSetup {
         this.port = Integer.parseInt(session.setting("port"));
         this.dataDirectory = Path.of(session.setting("dir"));
         String aclFile = session.setting("aclfile");
-        this.accountFile = aclFile.isEmpty() ? configFile : editableAclFile(dataDirectory.resolve(aclFile), process.user());
+        this.accountFile =
+                aclFile.isEmpty() ? configFile : editableAclFile(dataDirectory.resolve(aclFile), process.user());
         String reported = session.configFile();
         if (reported.isEmpty() || !Files.isSameFile(Path.of(reported), configFile)) {
-            throw new EngineException("--server-config must be the file that the server was started with ('" + reported + "'), got " + configFile + ".");
+            throw new EngineException("--server-config must be the file that the server was started with ('" + reported
+                    + "'), got " + configFile + ".");
         }
         if (session.setting("tls-replication").equals("yes")) {
-            throw new EngineException("The server replicates over TLS, so its agent needs a client certificate. Set up the agent manually (docs/how-to/prepare-redis.md).");
+            throw new EngineException(
+                    "The server replicates over TLS, so its agent needs a client certificate. Set up the agent manually (docs/how-to/prepare-redis.md).");
         }
     }
 
@@ -55,7 +60,9 @@ final class RedisServerSetup implements ServerSetup {
     static boolean isServer(int pid) {
         try {
             String title = Files.readString(Path.of("/proc/" + pid + "/cmdline"), StandardCharsets.ISO_8859_1);
-            return title.matches("(?s)([^ \0]*/)?(redis|valkey)-server[ \0].*") && !title.contains("[sentinel]") && !title.contains("--sentinel");
+            return title.matches("(?s)([^ \0]*/)?(redis|valkey)-server[ \0].*")
+                    && !title.contains("[sentinel]")
+                    && !title.contains("--sentinel");
         } catch (IOException exited) {
             return false;
         }
@@ -73,7 +80,8 @@ final class RedisServerSetup implements ServerSetup {
                 : bound.getAddress();
         Path configFile = editableConfigFile(configFile(process, options), process.user());
         Credentials admin = options.admin();
-        RedisAdminSession session = new RedisAdminSession(new HostPort(host.getHostAddress(), bound.getPort()), configFile);
+        RedisAdminSession session =
+                new RedisAdminSession(new HostPort(host.getHostAddress(), bound.getPort()), configFile);
         try {
             return new RedisServerSetup(session, process, configFile, admin);
         } catch (EngineException | IOException e) {
@@ -95,9 +103,11 @@ final class RedisServerSetup implements ServerSetup {
             }
         }
         String unit = options.text("--unit");
-        Matcher argument = CONFIG_ARGUMENT.matcher(HostChanges.unitProperty(unit == null ? process.unit() : unit, "ExecStart"));
+        Matcher argument =
+                CONFIG_ARGUMENT.matcher(HostChanges.unitProperty(unit == null ? process.unit() : unit, "ExecStart"));
         if (!argument.find()) {
-            throw new JoinException("The service of " + process + " names no configuration file. Name it with --server-config.");
+            throw new JoinException(
+                    "The service of " + process + " names no configuration file. Name it with --server-config.");
         }
         return Path.of(argument.group(1));
     }
@@ -110,8 +120,10 @@ final class RedisServerSetup implements ServerSetup {
                 try {
                     SqlConfigInstaller.requireTrusted(part);
                 } catch (JoinException e) {
-                    throw new JoinException(file + " leads to " + real + " through a link that another user can replace."
-                            + " If that is the server's file, name it with --server-config.", e);
+                    throw new JoinException(
+                            file + " leads to " + real + " through a link that another user can replace."
+                                    + " If that is the server's file, name it with --server-config.",
+                            e);
                 }
             }
         }
@@ -122,13 +134,16 @@ final class RedisServerSetup implements ServerSetup {
     static Path editableAclFile(Path file, String serverUser) throws IOException, EngineException {
         Path real = file.toRealPath();
         if (!real.toString().endsWith(".acl") && !Files.getOwner(real).getName().equals(serverUser)) {
-            throw new EngineException("The server's aclfile is " + real + " (must belong to " + serverUser + ", or be named *.acl).");
+            throw new EngineException(
+                    "The server's aclfile is " + real + " (must belong to " + serverUser + ", or be named *.acl).");
         }
         return real;
     }
 
     private static JoinException failure(Exception e) {
-        return new JoinException(e instanceof EngineException ? String.valueOf(e.getMessage()) : "Cannot read the server's files: " + e, e);
+        return new JoinException(
+                e instanceof EngineException ? String.valueOf(e.getMessage()) : "Cannot read the server's files: " + e,
+                e);
     }
 
     @Override
@@ -171,10 +186,12 @@ final class RedisServerSetup implements ServerSetup {
 
     /** Edits the file itself, because {@code CONFIG REWRITE} and {@code ACL SAVE} would persist an operator's temporary changes too. */
     @Override
-    public void install(Credentials agent, Credentials replication, HostChanges changes) throws IOException, JoinException {
+    public void install(Credentials agent, Credentials replication, HostChanges changes)
+            throws IOException, JoinException {
         try {
             if (session.isTaken(agent)) {
-                throw new JoinException("The account " + agent.user() + " exists with another password. Delete it, or use --account-prefix.");
+                throw new JoinException("The account " + agent.user()
+                        + " exists with another password. Delete it, or use --account-prefix.");
             }
         } catch (EngineException e) {
             throw failure(e);
@@ -191,7 +208,8 @@ final class RedisServerSetup implements ServerSetup {
     }
 
     @Override
-    public void uninstall(String agentUser, String replicationUser, HostChanges changes) throws IOException, JoinException {
+    public void uninstall(String agentUser, String replicationUser, HostChanges changes)
+            throws IOException, JoinException {
         changes.apply("drop the account " + agentUser + ", and remove it from " + accountFile, () -> {
             try {
                 session.dropAccount(agentUser);

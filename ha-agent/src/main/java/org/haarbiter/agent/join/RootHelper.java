@@ -37,7 +37,8 @@ final class RootHelper {
         }
         // The JVM may print warnings before the response.
         if (!("\n" + response).endsWith("\n" + OK)) {
-            throw new JoinException(response.isEmpty() ? "The root helper failed. Run: journalctl -u 'ha-helper-*'" : response);
+            throw new JoinException(
+                    response.isEmpty() ? "The root helper failed. Run: journalctl -u 'ha-helper-*'" : response);
         }
     }
 
@@ -76,7 +77,9 @@ final class RootHelper {
     }
 
     static void install(AgentLayout layout, String user, HostChanges changes) throws IOException, JoinException {
-        changes.write(AgentLayout.UNITS.resolve(layout.helperSocketUnit()), AgentJoin.HEADER + """
+        changes.write(
+                AgentLayout.UNITS.resolve(layout.helperSocketUnit()),
+                AgentJoin.HEADER + """
                 [Unit]
                 Description=HA Arbiter root helper socket (%s)
 
@@ -88,7 +91,9 @@ final class RootHelper {
                 Accept=yes
                 MaxConnections=4
                 """.formatted(layout.group(), layout.helperSocket(), user));
-        changes.write(layout.helperServiceFile(), AgentJoin.HEADER + """
+        changes.write(
+                layout.helperServiceFile(),
+                AgentJoin.HEADER + """
                 [Unit]
                 Description=HA Arbiter root helper (%s)
                 CollectMode=inactive-or-failed

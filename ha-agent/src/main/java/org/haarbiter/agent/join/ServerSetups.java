@@ -25,11 +25,13 @@ final class ServerSetups {
 
     static ListeningProcess select(List<ListeningProcess> servers, int port) throws JoinException {
         List<ListeningProcess> matching = servers.stream()
-                .filter(server -> port == 0 ? !server.ports().isEmpty() : server.ports().contains(port))
+                .filter(server ->
+                        port == 0 ? !server.ports().isEmpty() : server.ports().contains(port))
                 .toList();
         if (matching.isEmpty()) {
-            throw new JoinException("No MySQL, MariaDB or Redis server listens on " + (port == 0 ? "a TCP port" : "port " + port)
-                    + " of this host. " + (servers.isEmpty() ? "Start the server first." : "Found: " + servers));
+            throw new JoinException("No MySQL, MariaDB or Redis server listens on "
+                    + (port == 0 ? "a TCP port" : "port " + port) + " of this host. "
+                    + (servers.isEmpty() ? "Start the server first." : "Found: " + servers));
         }
         if (matching.size() > 1) {
             throw new JoinException("Several servers run on this host: " + matching + ". Select one with --port.");
@@ -39,10 +41,14 @@ final class ServerSetups {
 
     /** Logs in as an administrator, and rejects an unsupported server. Changes nothing. */
     static ServerSetup open(ListeningProcess process, HostOptions options) throws IOException, JoinException {
-        return RedisServerSetup.isServer(process.pid()) ? RedisServerSetup.open(process, options) : SqlServerSetup.open(process, options);
+        return RedisServerSetup.isServer(process.pid())
+                ? RedisServerSetup.open(process, options)
+                : SqlServerSetup.open(process, options);
     }
 
     static ConfigInstaller installer(AgentLayout layout, JoinedServer server) {
-        return server.engine().equals(RedisServerSetup.ENGINE) ? new RedisConfigInstaller(Path.of(server.configTarget().get(0))) : SqlConfigInstaller.of(layout, server);
+        return server.engine().equals(RedisServerSetup.ENGINE)
+                ? new RedisConfigInstaller(Path.of(server.configTarget().get(0)))
+                : SqlConfigInstaller.of(layout, server);
     }
 }

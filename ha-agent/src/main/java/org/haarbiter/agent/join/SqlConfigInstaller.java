@@ -21,7 +21,11 @@ import org.jspecify.annotations.Nullable;
  * @param section the option group of this server
  * @param stopDropIn where the equivalent of {@code conf/mysql-stop.conf} goes; null for MariaDB
  */
-record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nullable Path stopDropIn) implements ConfigInstaller {
+record SqlConfigInstaller(
+        AgentLayout layout,
+        Path mainFile,
+        String section,
+        @Nullable Path stopDropIn) implements ConfigInstaller {
     private static final String INCLUDE_DIRECTORY = "!includedir ";
     private static final Pattern ALLOWED = Pattern.compile("""
             (loose_)?(
@@ -42,7 +46,9 @@ record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nu
                 layout,
                 Path.of(server.configTarget().get(0)),
                 server.configTarget().get(1),
-                server.engine().equals("mysql") ? AgentLayout.UNITS.resolve(server.unit() + ".d/ha-arbiter-stop.conf") : null);
+                server.engine().equals("mysql")
+                        ? AgentLayout.UNITS.resolve(server.unit() + ".d/ha-arbiter-stop.conf")
+                        : null);
     }
 
     @Override
@@ -55,13 +61,16 @@ record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nu
         // This encoding preserves every byte of the operator's file.
         String before = Files.readString(mainFile, StandardCharsets.ISO_8859_1);
         String include = "\n!include " + besideMainFile() + "\n";
-        String original = before.endsWith(include) ? before.substring(0, before.length() - include.length()) : before.replace(include, "\n");
+        String original = before.endsWith(include)
+                ? before.substring(0, before.length() - include.length())
+                : before.replace(include, "\n");
         Path target = lines.isEmpty() ? null : lastRead(original);
         if (target != null) {
             requireTrusted(Objects.requireNonNull(target.getParent()));
             HostChanges.replace(
                     target,
-                    "# Written by 'hactl adopt', and removed by 'hactl release'.\n[" + section + "]\n" + String.join("\n", lines) + "\n",
+                    "# Written by 'hactl adopt', and removed by 'hactl release'.\n[" + section + "]\n"
+                            + String.join("\n", lines) + "\n",
                     null);
         }
         String after = besideMainFile().equals(target) ? original + include : original;
@@ -93,7 +102,8 @@ record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nu
     public boolean isInstalled() throws IOException {
         for (Path file : candidates()) {
             // A release may keep the binary log enabled, which needs no agent.
-            if (Files.exists(file) && !Files.readAllLines(file).stream().allMatch(line -> line.matches("(#|\\[|log_bin).*"))) {
+            if (Files.exists(file)
+                    && !Files.readAllLines(file).stream().allMatch(line -> line.matches("(#|\\[|log_bin).*"))) {
                 return true;
             }
         }
@@ -113,16 +123,21 @@ record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nu
             String owner = Files.getOwner(part).getName();
             int mode = (Integer) Files.getAttribute(part, "unix:mode");
             boolean sticky = (mode & 01000) != 0;
-            if (!(owner.equals("root") || owner.equals(System.getProperty("user.name"))) || ((mode & 022) != 0 && !sticky)) {
-                throw new JoinException(part + " must be writable only by root, because root installs the server's settings there."
-                        + " Run: chown root " + part + " && chmod go-w " + part);
+            if (!(owner.equals("root") || owner.equals(System.getProperty("user.name")))
+                    || ((mode & 022) != 0 && !sticky)) {
+                throw new JoinException(
+                        part + " must be writable only by root, because root installs the server's settings there."
+                                + " Run: chown root " + part + " && chmod go-w " + part);
             }
         }
     }
 
     /** A file in the final {@code !includedir} if nothing is read after it; that leaves the operator's files unchanged. */
     private Path lastRead(String mainText) throws IOException {
-        String last = mainText.lines().map(String::strip).filter(line -> !line.matches("([#;].*)?")).reduce("", (a, b) -> b);
+        String last = mainText.lines()
+                .map(String::strip)
+                .filter(line -> !line.matches("([#;].*)?"))
+                .reduce("", (a, b) -> b);
         if (last.startsWith(INCLUDE_DIRECTORY)) {
             Path file = inIncludedDirectory(last);
             try (Stream<Path> others = Files.list(file.getParent())) {
@@ -146,7 +161,9 @@ record SqlConfigInstaller(AgentLayout layout, Path mainFile, String section, @Nu
 
     private Path inIncludedDirectory(String directive) {
         // MySQL takes everything after the first dot as the extension.
-        return Path.of(directive.substring(INCLUDE_DIRECTORY.length()).strip(), "zz-ha-arbiter-" + layout.group().replace('.', '_') + ".cnf");
+        return Path.of(
+                directive.substring(INCLUDE_DIRECTORY.length()).strip(),
+                "zz-ha-arbiter-" + layout.group().replace('.', '_') + ".cnf");
     }
 
     private Path besideMainFile() {

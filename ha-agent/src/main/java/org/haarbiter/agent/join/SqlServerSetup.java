@@ -33,13 +33,15 @@ final class SqlServerSetup implements ServerSetup {
     private final SqlDialect dialect;
     private final QueryResult variables;
 
-    private SqlServerSetup(ListeningProcess process, HostOptions options, Path socket, MysqlConnection admin) throws JoinException {
+    private SqlServerSetup(ListeningProcess process, HostOptions options, Path socket, MysqlConnection admin)
+            throws JoinException {
         this.process = process;
         this.options = options;
         this.socket = socket;
         this.admin = admin;
         this.dialect = SqlDialect.ofVersion(admin.serverVersion());
-        this.variables = query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'datadir', 'basedir')");
+        this.variables =
+                query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'datadir', 'basedir')");
         String rejection = dialect.versionRejection(variables.variable("version"));
         if (rejection != null) {
             throw new JoinException(rejection);
@@ -51,21 +53,26 @@ final class SqlServerSetup implements ServerSetup {
     static SqlServerSetup open(ListeningProcess process, HostOptions options) throws IOException, JoinException {
         Path socket = options.path("--socket");
         if (socket == null) {
-            List<Path> sockets = process.unixSockets().stream().filter(path -> !String.valueOf(path.getFileName()).contains("mysqlx")).toList();
+            List<Path> sockets = process.unixSockets().stream()
+                    .filter(path -> !String.valueOf(path.getFileName()).contains("mysqlx"))
+                    .toList();
             if (sockets.size() != 1) {
-                throw new JoinException(process + " has the Unix sockets " + sockets + ". Name the one for clients with --socket.");
+                throw new JoinException(
+                        process + " has the Unix sockets " + sockets + ". Name the one for clients with --socket.");
             }
             socket = sockets.get(0);
         }
         Credentials given = options.admin();
-        MysqlConnection admin = MysqlConnection.connect(socket, given == null ? "root" : given.user(), given == null ? "" : given.password());
+        MysqlConnection admin = MysqlConnection.connect(
+                socket, given == null ? "root" : given.user(), given == null ? "" : given.password());
         try {
             admin.login(deadline());
             return new SqlServerSetup(process, options, socket, admin);
         } catch (MysqlException e) {
             admin.close();
             throw new JoinException(
-                    "Cannot log in at " + socket + ": " + e.getMessage() + ". Use --admin-credentials-file with the 'user:' and"
+                    "Cannot log in at " + socket + ": " + e.getMessage()
+                            + ". Use --admin-credentials-file with the 'user:' and"
                             + " 'password:' of an account that can create accounts and grant all privileges.",
                     e);
         } catch (JoinException e) {
@@ -78,7 +85,8 @@ final class SqlServerSetup implements ServerSetup {
     static void setOfflineMode(AgentLayout layout) throws IOException, JoinException {
         if (AgentSettings.read(layout.settings()).server() instanceof SqlEngineSettings sql) {
             Credentials agent = sql.settings().agent();
-            try (MysqlConnection connection = MysqlConnection.connect(sql.settings().socket(), agent.user(), agent.password())) {
+            try (MysqlConnection connection =
+                    MysqlConnection.connect(sql.settings().socket(), agent.user(), agent.password())) {
                 connection.login(deadline());
                 connection.run("SET GLOBAL offline_mode=1", deadline());
             } catch (MysqlException e) {
@@ -113,26 +121,35 @@ final class SqlServerSetup implements ServerSetup {
     public List<String> configTarget() throws IOException, JoinException {
         Path file = options.path("--server-config");
         if (file == null) {
-            file = Stream.of(process.option("--defaults-file"), process.option("--defaults-extra-file"), "/etc/mysql/my.cnf", "/etc/my.cnf")
+            file = Stream.of(
+                            process.option("--defaults-file"),
+                            process.option("--defaults-extra-file"),
+                            "/etc/mysql/my.cnf",
+                            "/etc/my.cnf")
                     .filter(Objects::nonNull)
                     .map(Path::of)
                     .filter(path -> !path.isAbsolute() || Files.exists(path))
                     .findFirst()
                     .orElse(null);
         }
-        if (file == null || !file.isAbsolute() || !Files.isRegularFile(file) || process.arguments().contains("--no-defaults")) {
+        if (file == null
+                || !file.isAbsolute()
+                || !Files.isRegularFile(file)
+                || process.arguments().contains("--no-defaults")) {
             throw new JoinException("Cannot find the option file " + (file == null ? "" : file + " ") + "of " + process
                     + ". Name the one that it reads last with --server-config.");
         }
         SqlConfigInstaller.requireTrusted(file);
-        return List.of(file.toString(), "mysqld" + Objects.requireNonNullElse(process.option("--defaults-group-suffix"), ""));
+        return List.of(
+                file.toString(), "mysqld" + Objects.requireNonNullElse(process.option("--defaults-group-suffix"), ""));
     }
 
     @Override
     public Map<String, Object> serverSettings(AgentLayout layout, int backupPort) {
         Map<String, Object> settings = new LinkedHashMap<>();
         settings.put("socket", socket.toString());
-        settings.put("replication-credentials-file", layout.replicationCredentials().toString());
+        settings.put(
+                "replication-credentials-file", layout.replicationCredentials().toString());
         settings.put("tools-directory", toolsDirectory().toString());
         settings.put("manage-events", true);
         if (dialect == SqlDialect.MARIADB) {
@@ -147,28 +164,35 @@ final class SqlServerSetup implements ServerSetup {
 
     @Override
     public List<String> unitSettings() {
-        return socket.startsWith("/tmp") || socket.startsWith("/var/tmp") ? List.of("PrivateTmp=no", "ReadWritePaths=/tmp") : List.of();
+        return socket.startsWith("/tmp") || socket.startsWith("/var/tmp")
+                ? List.of("PrivateTmp=no", "ReadWritePaths=/tmp")
+                : List.of();
     }
 
     @Override
-    public void install(Credentials agent, Credentials replication, HostChanges changes) throws IOException, JoinException {
+    public void install(Credentials agent, Credentials replication, HostChanges changes)
+            throws IOException, JoinException {
         changes.apply(
-                "create the accounts " + agent.user() + "@localhost and " + replication.user() + "@%, without a binary log entry",
+                "create the accounts " + agent.user() + "@localhost and " + replication.user()
+                        + "@%, without a binary log entry",
                 () -> {
                     rejectForeignAccount(agent);
                     rejectForeignAccount(replication);
                     changeAccounts(SqlAccounts.create(dialect, variables.variable("version"), agent, replication));
                 });
-        // Not installed here: the package requires an exact server version, so apt could upgrade and restart the server.
+        // Not installed here: the package requires an exact server version, so apt could upgrade and restart the
+        // server.
         String tool = dialect == SqlDialect.MARIADB ? "mariadb-backup" : "mysqlbinlog";
         if (!Files.isExecutable(toolsDirectory().resolve(tool))) {
-            changes.note("  warning: 'hactl rebuild' needs " + toolsDirectory().resolve(tool) + ". Install it in the server's version.");
+            changes.note("  warning: 'hactl rebuild' needs " + toolsDirectory().resolve(tool)
+                    + ". Install it in the server's version.");
         }
     }
 
     /** An account that has the group's password is from an earlier join, or was copied from another member. */
     private void rejectForeignAccount(Credentials account) throws IOException, JoinException {
-        if (query("SELECT 1 FROM mysql.user WHERE User=" + SqlLiterals.quote(account.user())).isEmpty()) {
+        if (query("SELECT 1 FROM mysql.user WHERE User=" + SqlLiterals.quote(account.user()))
+                .isEmpty()) {
             return;
         }
         try (MysqlConnection connection = MysqlConnection.connect(socket, account.user(), account.password())) {
@@ -177,17 +201,19 @@ final class SqlServerSetup implements ServerSetup {
             // Offline mode rejects a client only after it has authenticated.
             if (e.code() != OFFLINE_MODE) {
                 throw new JoinException(
-                        "The account " + account.user() + " exists, and does not accept this group's password: " + e.getMessage()
-                                + ". Drop it, or join all members with another --account-prefix.",
+                        "The account " + account.user() + " exists, and does not accept this group's password: "
+                                + e.getMessage() + ". Drop it, or join all members with another --account-prefix.",
                         e);
             }
         }
     }
 
     @Override
-    public void uninstall(String agentUser, String replicationUser, HostChanges changes) throws IOException, JoinException {
-        boolean inUse = !query("SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER="
-                        + SqlLiterals.quote(replicationUser))
+    public void uninstall(String agentUser, String replicationUser, HostChanges changes)
+            throws IOException, JoinException {
+        boolean inUse = !query(
+                        "SELECT 1 FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' AND USER="
+                                + SqlLiterals.quote(replicationUser))
                 .isEmpty();
         boolean mysql = dialect == SqlDialect.MYSQL;
         QueryResult channels = query(mysql ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS");
@@ -195,7 +221,9 @@ final class SqlServerSetup implements ServerSetup {
             inUse |= channels.text(i, mysql ? "Source_User" : "Master_User").equals(replicationUser);
         }
         List<String> sql = SqlAccounts.drop(agentUser, inUse ? null : replicationUser);
-        changes.apply("drop the account" + (inUse ? " " : "s " + replicationUser + " and ") + agentUser, () -> changeAccounts(sql));
+        changes.apply(
+                "drop the account" + (inUse ? " " : "s " + replicationUser + " and ") + agentUser,
+                () -> changeAccounts(sql));
         if (inUse) {
             changes.note("  kept: the account " + replicationUser + ", because replication uses it");
         }
@@ -204,7 +232,8 @@ final class SqlServerSetup implements ServerSetup {
     /** Applications cannot write meanwhile, because {@code read_only} stays on. */
     private void changeAccounts(List<String> statements) throws JoinException {
         String batch = String.join("; ", statements);
-        if (dialect == SqlDialect.MYSQL && query("SELECT @@super_read_only").text(0, 0).equals("1")) {
+        if (dialect == SqlDialect.MYSQL
+                && query("SELECT @@super_read_only").text(0, 0).equals("1")) {
             try {
                 query("SET GLOBAL super_read_only=0; " + batch);
             } finally {
@@ -220,7 +249,8 @@ final class SqlServerSetup implements ServerSetup {
             return admin.run(sql, deadline()).get(0);
         } catch (MysqlException e) {
             // A syntax error quotes the statement.
-            throw new JoinException("A statement failed at " + socket + ": " + String.valueOf(e.getMessage()).replaceAll("(?s) near '.*", ""));
+            throw new JoinException("A statement failed at " + socket + ": "
+                    + String.valueOf(e.getMessage()).replaceAll("(?s) near '.*", ""));
         }
     }
 

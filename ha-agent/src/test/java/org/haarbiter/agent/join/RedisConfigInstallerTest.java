@@ -35,7 +35,10 @@ class RedisConfigInstallerTest {
 
         Files.writeString(file, "replicaof db-2 6379", StandardOpenOption.APPEND);
         installer.install(List.of("replicaof no one"));
-        assertThat(Files.readString(file)).isEqualTo(ORIGINAL + "user ha_agent on\nreplicaof db-2 6379\n# BEGIN HA Arbiter\nreplicaof no one\n# END HA Arbiter\n");
+        assertThat(Files.readString(file))
+                .isEqualTo(
+                        ORIGINAL
+                                + "user ha_agent on\nreplicaof db-2 6379\n# BEGIN HA Arbiter\nreplicaof no one\n# END HA Arbiter\n");
         assertThat(installer.isInstalled()).isFalse();
 
         installer.install(List.of());
@@ -44,10 +47,12 @@ class RedisConfigInstallerTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"loadmodule /tmp/x.so", "include /tmp/x", "replicaof a 1\ndir /", "replica-read-only maybe"})
+    @ValueSource(
+            strings = {"loadmodule /tmp/x.so", "include /tmp/x", "replicaof a 1\ndir /", "replica-read-only maybe"})
     void rejectsOtherLines(String line) throws Exception {
         Path file = original();
-        assertThatThrownBy(() -> new RedisConfigInstaller(file).install(List.of(FENCED.get(0), line))).isInstanceOf(JoinException.class);
+        assertThatThrownBy(() -> new RedisConfigInstaller(file).install(List.of(FENCED.get(0), line)))
+                .isInstanceOf(JoinException.class);
         assertThat(Files.readString(file)).isEqualTo(ORIGINAL);
     }
 
@@ -57,7 +62,8 @@ class RedisConfigInstallerTest {
         Path fileLink = Files.createSymbolicLink(file.resolveSibling("link.conf"), file);
         Path directoryLink = Files.createSymbolicLink(file.resolveSibling("link"), directory);
         for (Path path : List.of(fileLink, directoryLink.resolve("redis.conf"))) {
-            assertThatThrownBy(() -> new RedisConfigInstaller(path).install(FENCED)).isInstanceOf(IOException.class);
+            assertThatThrownBy(() -> new RedisConfigInstaller(path).install(FENCED))
+                    .isInstanceOf(IOException.class);
         }
         assertThat(Files.readString(file)).isEqualTo(ORIGINAL);
     }

@@ -19,7 +19,9 @@ class RootHelperTest {
 
     @Test
     void usesTheFinalIncludeDirectory() throws Exception {
-        Path included = Files.createDirectory(directory.resolve("conf.d"), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+        Path included = Files.createDirectory(
+                directory.resolve("conf.d"),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         String original = "!includedir " + included + "/\n# comment\n";
         Path main = mainFile(original);
         assertThat(configure("read_only=ON")).isEqualTo("ok");
@@ -51,7 +53,9 @@ class RootHelperTest {
     void acceptsTheSampleSettings() throws Exception {
         mainFile("");
         for (String sample : List.of("mysql", "mariadb")) {
-            assertThat(configure(Files.readString(Path.of("../conf", sample + "-fenced.cnf")).replaceAll("(?m)^\\[.*", ""))).isEqualTo("ok");
+            assertThat(configure(Files.readString(Path.of("../conf", sample + "-fenced.cnf"))
+                            .replaceAll("(?m)^\\[.*", "")))
+                    .isEqualTo("ok");
         }
     }
 
@@ -59,9 +63,18 @@ class RootHelperTest {
     void rejectsSettingsThatCouldGainPrivileges() throws Exception {
         mainFile("");
         for (String line : List.of(
-                "user=root", "[mysqld_safe]", "!include /tmp/x", "init_file=x", "plugin_load_add=evil.so", "log_bin=../x",
-                "plugin_load_add=mysql_clone.so;evil.so", "read_only=ON\ruser=root", "read_only=$(id)")) {
-            assertThat(configure("sync_binlog=1\n" + line)).as(line).contains("is not a setting that the agent may install");
+                "user=root",
+                "[mysqld_safe]",
+                "!include /tmp/x",
+                "init_file=x",
+                "plugin_load_add=evil.so",
+                "log_bin=../x",
+                "plugin_load_add=mysql_clone.so;evil.so",
+                "read_only=ON\ruser=root",
+                "read_only=$(id)")) {
+            assertThat(configure("sync_binlog=1\n" + line))
+                    .as(line)
+                    .contains("is not a setting that the agent may install");
         }
         assertThat(installer().isInstalled()).isFalse();
     }
@@ -84,7 +97,8 @@ class RootHelperTest {
     }
 
     private Path mainFile(String text) throws IOException {
-        return Files.setPosixFilePermissions(Files.writeString(directory.resolve("my.cnf"), text), PosixFilePermissions.fromString("rw-r-----"));
+        return Files.setPosixFilePermissions(
+                Files.writeString(directory.resolve("my.cnf"), text), PosixFilePermissions.fromString("rw-r-----"));
     }
 
     private SqlConfigInstaller installer() {
@@ -96,6 +110,7 @@ class RootHelperTest {
     }
 
     private String serve(String request) {
-        return RootHelper.serve("none.service", installer(), new ByteArrayInputStream(request.getBytes(StandardCharsets.UTF_8)));
+        return RootHelper.serve(
+                "none.service", installer(), new ByteArrayInputStream(request.getBytes(StandardCharsets.UTF_8)));
     }
 }

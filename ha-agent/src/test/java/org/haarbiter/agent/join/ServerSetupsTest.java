@@ -29,10 +29,13 @@ class ServerSetupsTest {
         Path shared = Files.createDirectory(directory.resolve("shared"));
         Files.setPosixFilePermissions(shared, PosixFilePermissions.fromString("rwxrwx---"));
         Path link = Files.createSymbolicLink(shared.resolve("users.acl"), victim);
-        assertThatThrownBy(() -> RedisServerSetup.editableAclFile(link, "other")).hasMessageContaining("must belong to other");
-        assertThatThrownBy(() -> RedisServerSetup.editableConfigFile(link, "other")).hasMessageContaining("--server-config");
+        assertThatThrownBy(() -> RedisServerSetup.editableAclFile(link, "other"))
+                .hasMessageContaining("must belong to other");
+        assertThatThrownBy(() -> RedisServerSetup.editableConfigFile(link, "other"))
+                .hasMessageContaining("--server-config");
         assertThatThrownBy(() -> SqlConfigInstaller.requireTrusted(link)).hasMessageContaining("writable only by root");
-        assertThat(RedisServerSetup.editableAclFile(link, System.getProperty("user.name"))).isEqualTo(victim);
+        assertThat(RedisServerSetup.editableAclFile(link, System.getProperty("user.name")))
+                .isEqualTo(victim);
 
         Path trusted = Files.createSymbolicLink(directory.resolve("trusted"), victim.getFileName());
         assertThat(RedisServerSetup.editableConfigFile(trusted, "other")).isEqualTo(victim);
@@ -43,9 +46,11 @@ class ServerSetupsTest {
     void readsListeningSockets() throws Exception {
         InetAddress loopback = InetAddress.getLoopbackAddress();
         try (ServerSocket socket = new ServerSocket(0, 1, loopback)) {
-            ListeningProcess self = ListeningProcess.read((int) ProcessHandle.current().pid());
+            ListeningProcess self =
+                    ListeningProcess.read((int) ProcessHandle.current().pid());
             assertThat(self.listensOn(loopback, socket.getLocalPort())).isTrue();
-            assertThat(self.listensOn(InetAddress.getByAddress(new byte[] {10, 0, 1, 21}), socket.getLocalPort())).isFalse();
+            assertThat(self.listensOn(InetAddress.getByAddress(new byte[] {10, 0, 1, 21}), socket.getLocalPort()))
+                    .isFalse();
         }
     }
 
@@ -60,7 +65,9 @@ class ServerSetupsTest {
 
     @Test
     void rejectsInvalidOptions() {
-        assertThatThrownBy(() -> parse("--tokn=secret")).hasMessageContaining("'--tokn'").hasMessageNotContaining("secret");
+        assertThatThrownBy(() -> parse("--tokn=secret"))
+                .hasMessageContaining("'--tokn'")
+                .hasMessageNotContaining("secret");
         assertThatThrownBy(() -> parse("--site", "--dry-run")).hasMessage("--site requires a value");
         assertThatThrownBy(() -> parse("--dry-run=no")).hasMessage("--dry-run takes no value");
         assertThatThrownBy(() -> parse("--port=x").number("--port", 9)).hasMessageContaining("got 'x'");

@@ -315,8 +315,9 @@ final class AgentScenario {
                 case "to" -> toSequence = line.number(parts[1], "a heartbeat");
                 case "session" -> toSession = line.number(parts[1], "a session");
                 default ->
-                    throw line.error("unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
-                            + " required-acks, sends-acks, position, peers, peer-lease, released, restart, to, session)");
+                    throw line.error(
+                            "unknown setting '" + parts[0] + "' (known: term, epoch, source, up-to, lease,"
+                                    + " required-acks, sends-acks, position, peers, peer-lease, released, restart, to, session)");
             }
         }
         if (role == TargetRole.REPLICA && source == null) {
@@ -335,9 +336,12 @@ final class AgentScenario {
                 peerList(peers, peerLease),
                 "the leader's goal");
         if (restart) {
-            goal = goal.withTask(new PreparationTask(1, Purpose.RELEASE, Action.RESTART, 0, agent.report().instance()));
+            goal = goal.withTask(new PreparationTask(
+                    1, Purpose.RELEASE, Action.RESTART, 0, agent.report().instance()));
         }
-        agent.onResponse(new HeartbeatResponse(toSession, toSequence, released ? Goal.ofRelease(term, epoch, null) : goal), nowNanos);
+        agent.onResponse(
+                new HeartbeatResponse(toSession, toSequence, released ? Goal.ofRelease(term, epoch, null) : goal),
+                nowNanos);
     }
 
     private void stop(AgentCore agent) {

@@ -111,7 +111,8 @@ public record ClientConfig(
         return envValue != null && !envValue.isBlank() ? Path.of(envValue) : fileValue;
     }
 
-    private static SortedMap<String, ClientConfig> readFile(CliEnvironment context, boolean mastersGiven) throws CliException {
+    private static SortedMap<String, ClientConfig> readFile(CliEnvironment context, boolean mastersGiven)
+            throws CliException {
         for (Path file : context.settingsFiles()) {
             if (Files.exists(file)) {
                 try {
@@ -154,7 +155,9 @@ public record ClientConfig(
     /** Uses the roster and the client certificate that the master on this host keeps current. */
     private static ClientConfig ofLocalMaster(SettingsSection root) {
         TlsDirectory files = new TlsDirectory(root.path("tls-directory"));
-        List<HostPort> masters = files.roster().masters().values().stream().map(MasterAddresses::admin).toList();
+        List<HostPort> masters = files.roster().masters().values().stream()
+                .map(MasterAddresses::admin)
+                .toList();
         root.check(!masters.isEmpty(), "tls-directory", files.path(), "must belong to a master that has been started");
         return new ClientConfig(masters, files.ca(), files.clientCertificate(), files.clientKey(), null);
     }

@@ -34,7 +34,10 @@ final class CertificateCommand extends ParentCommand {
                             each.name(),
                             String.join(",", each.hosts()),
                             TablePrinter.orDash(each.issuer()),
-                            each.revoked() ? "revoked" : Instant.ofEpochMilli(each.expiresAtMillis()).toString()))
+                            each.revoked()
+                                    ? "revoked"
+                                    : Instant.ofEpochMilli(each.expiresAtMillis())
+                                            .toString()))
                     .toList();
             out().print(hactl().printer().table(List.of("GROUP", "NAME", "HOSTS", "ISSUER", "EXPIRES"), rows));
         }
@@ -42,8 +45,9 @@ final class CertificateCommand extends ParentCommand {
 
     @Command(
             name = "revoke",
-            description = "Revokes the key of an agent or a removed master on all masters and agents, and frees its name"
-                    + " for another host. Prompts for confirmation.")
+            description =
+                    "Revokes the key of an agent or a removed master on all masters and agents, and frees its name"
+                            + " for another host. Prompts for confirmation.")
     static final class Revoke extends MutatingCommand {
         @Parameters(index = "0", arity = "0..1", paramLabel = "GROUP", description = "The agent's group.")
         private @Nullable String group;
@@ -54,7 +58,9 @@ final class CertificateCommand extends ParentCommand {
         @Option(names = "--master", paramLabel = "NAME", description = "A master, instead of an agent.")
         private @Nullable String master;
 
-        @Option(names = "--force", description = "Even if that locks out hosts whose certificates the master has issued.")
+        @Option(
+                names = "--force",
+                description = "Even if that locks out hosts whose certificates the master has issued.")
         private boolean force;
 
         @Mixin

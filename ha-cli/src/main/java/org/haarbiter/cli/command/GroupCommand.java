@@ -103,7 +103,7 @@ final class GroupCommand extends ParentCommand {
                         ExitCode.USAGE,
                         "nothing to change: give --durability, --max-lag-millis, --max-lag-transactions,"
                                 + " --on-no-sync-replica, --priority, --drills, --site-policy, --promotion-priority"
- + " or --catch-up-timeout-millis");
+                                + " or --catch-up-timeout-millis");
             }
             send(client, new AdminCommand.SetPolicy(group, patch, user(), reason()));
             return ExitCode.OK;

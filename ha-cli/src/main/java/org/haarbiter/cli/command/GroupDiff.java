@@ -57,7 +57,11 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                 diffField(lines, "priority", currentPolicy.priority(), desiredPolicy.priority()),
                 diffField(lines, "drills", currentPolicy.drills(), desiredPolicy.drills()),
                 diffField(lines, "site-policy", currentPolicy.sitePolicy(), desiredPolicy.sitePolicy()),
-                diffField(lines, "catch-up-timeout-millis", currentPolicy.catchUpTimeoutMillis(), desiredPolicy.catchUpTimeoutMillis()),
+                diffField(
+                        lines,
+                        "catch-up-timeout-millis",
+                        currentPolicy.catchUpTimeoutMillis(),
+                        desiredPolicy.catchUpTimeoutMillis()),
                 diffPriorities(lines, currentPolicy.promotionPriorities(), desiredPolicy.promotionPriorities()));
         List<TrafficClassSpec> upserted = new ArrayList<>();
         List<String> removed = new ArrayList<>();

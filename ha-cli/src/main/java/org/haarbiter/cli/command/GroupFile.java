@@ -109,7 +109,8 @@ final class GroupFile {
         putIfNotNull(group, "catch-up-timeout-millis", policy.catchUpTimeoutMillis());
         Map<String, Object> members = new LinkedHashMap<>();
         if (policy.promotionPriorities() != null) {
-            policy.promotionPriorities().forEach((member, priority) -> members.put(member, Map.of("promotion-priority", priority)));
+            policy.promotionPriorities()
+                    .forEach((member, priority) -> members.put(member, Map.of("promotion-priority", priority)));
         }
         group.put("members", members);
         Map<String, Object> classes = new LinkedHashMap<>();
@@ -159,7 +160,8 @@ final class GroupFile {
         return millis == null || transactions == null || millis > 0 || transactions > 0;
     }
 
-    private static PolicyPatch policy(SettingsSection section, PolicyPatch defaults, @Nullable SortedMap<String, Long> priorities) {
+    private static PolicyPatch policy(
+            SettingsSection section, PolicyPatch defaults, @Nullable SortedMap<String, Long> priorities) {
         return new PolicyPatch(
                 section.has("durability")
                         ? kebab(section.oneOf("durability", Durability.class))
@@ -173,9 +175,12 @@ final class GroupFile {
                         ? Long.valueOf(section.longAt("priority", 1, LOWEST_PRIORITY))
                         : defaults.priority(),
                 section.has("drills") ? kebab(section.oneOf("drills", Drills.class)) : defaults.drills(),
-                section.has("site-policy") ? kebab(section.oneOf("site-policy", SitePolicy.class)) : defaults.sitePolicy(),
+                section.has("site-policy")
+                        ? kebab(section.oneOf("site-policy", SitePolicy.class))
+                        : defaults.sitePolicy(),
                 section.has("catch-up-timeout-millis")
-                        ? Long.valueOf(section.longAt("catch-up-timeout-millis", 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS))
+                        ? Long.valueOf(
+                                section.longAt("catch-up-timeout-millis", 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS))
                         : defaults.catchUpTimeoutMillis(),
                 priorities);
     }
@@ -183,7 +188,8 @@ final class GroupFile {
     private static SortedMap<String, Long> priorities(SettingsSection group) {
         TreeMap<String, Long> priorities = new TreeMap<>();
         group.sectionMap("members")
-                .forEach((name, member) -> priorities.put(name, member.longAt("promotion-priority", 0, PolicyPatch.MAX_PROMOTION_PRIORITY)));
+                .forEach((name, member) -> priorities.put(
+                        name, member.longAt("promotion-priority", 0, PolicyPatch.MAX_PROMOTION_PRIORITY)));
         return priorities;
     }
 

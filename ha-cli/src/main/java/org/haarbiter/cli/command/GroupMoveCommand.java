@@ -76,8 +76,8 @@ final class GroupMoveCommand extends MutatingCommand {
             if (sources.values().stream().noneMatch(view -> view.ownerCluster().equals(to))) {
                 throw new CliException(
                         ExitCode.REJECTED,
-                        "rejected: group '" + group + "' is not adopted in any cluster, and was not handed over to " + to
-                                + " (hactl why " + group + ")");
+                        "rejected: group '" + group + "' is not adopted in any cluster, and was not handed over to "
+                                + to + " (hactl why " + group + ")");
             }
             int code = run(target);
             printMessage("An interrupted move does not transfer traffic classes: set them again (hactl group edit "

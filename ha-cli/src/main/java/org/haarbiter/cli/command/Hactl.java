@@ -97,7 +97,12 @@ public final class Hactl {
                     DnsCommand.class,
                     EndpointCommand.class,
                     InspectCommand.class),
-            new Category("Arbiter cluster", MasterCommand.class, TokenCommand.class, CertificateCommand.class, BackupCommand.class),
+            new Category(
+                    "Arbiter cluster",
+                    MasterCommand.class,
+                    TokenCommand.class,
+                    CertificateCommand.class,
+                    BackupCommand.class),
             new Category("Other commands", HelpCommand.class, VersionCommand.class, CompletionCommand.class));
 
     /** The output format. */

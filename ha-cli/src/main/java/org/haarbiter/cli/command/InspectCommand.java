@@ -33,16 +33,28 @@ import picocli.CommandLine.Parameters;
                     + " a critical problem."
         })
 final class InspectCommand extends HactlCommand {
-    @Parameters(paramLabel = "URL", description = "Any member: mysql://, mariadb://, redis:// or rediss:// (TLS), then [USER@]HOST[:PORT].")
+    @Parameters(
+            paramLabel = "URL",
+            description = "Any member: mysql://, mariadb://, redis:// or rediss:// (TLS), then [USER@]HOST[:PORT].")
     private String url = "";
 
-    @Option(names = "--member", paramLabel = "HOST:PORT", description = "A member that is not discovered, such as a disconnected replica; may be given more than once.")
+    @Option(
+            names = "--member",
+            paramLabel = "HOST:PORT",
+            description =
+                    "A member that is not discovered, such as a disconnected replica; may be given more than once.")
     private List<String> members = new ArrayList<>();
 
-    @Option(names = "--credentials-file", paramLabel = "FILE", description = "A file with the account's 'user:' and 'password:', readable only by its owner.")
+    @Option(
+            names = "--credentials-file",
+            paramLabel = "FILE",
+            description = "A file with the account's 'user:' and 'password:', readable only by its owner.")
     private @Nullable Path credentialsFile;
 
-    @Option(names = "--server-ca", paramLabel = "FILE", description = "Require TLS, and verify each server's certificate with these CAs before the login.")
+    @Option(
+            names = "--server-ca",
+            paramLabel = "FILE",
+            description = "Require TLS, and verify each server's certificate with these CAs before the login.")
     private @Nullable Path serverCa;
 
     @Option(names = "--server-cert", paramLabel = "FILE", description = "The client certificate for Redis servers.")
@@ -51,16 +63,32 @@ final class InspectCommand extends HactlCommand {
     @Option(names = "--server-key", paramLabel = "FILE", description = "The private key of --server-cert.")
     private @Nullable Path serverKey;
 
-    @Option(names = "--write", paramLabel = "DIR", description = "Write each host's agent settings, server configuration, account statements and their undo into this new or empty directory.")
+    @Option(
+            names = "--write",
+            paramLabel = "DIR",
+            description =
+                    "Write each host's agent settings, server configuration, account statements and their undo into this new or empty directory.")
     private @Nullable Path directory;
 
-    @Option(names = "--group", paramLabel = "NAME", defaultValue = "main", description = "With --write: the group's name (default: ${DEFAULT-VALUE}).")
+    @Option(
+            names = "--group",
+            paramLabel = "NAME",
+            defaultValue = "main",
+            description = "With --write: the group's name (default: ${DEFAULT-VALUE}).")
     private String group = "";
 
-    @Option(names = "--site", paramLabel = "SITE", defaultValue = "main", description = "With --write: the servers' data centre (default: ${DEFAULT-VALUE}).")
+    @Option(
+            names = "--site",
+            paramLabel = "SITE",
+            defaultValue = "main",
+            description = "With --write: the servers' data centre (default: ${DEFAULT-VALUE}).")
     private String site = "";
 
-    @Option(names = "--agent-masters", paramLabel = "HOST:PORT,...", defaultValue = "127.0.0.1:7201", description = "With --write: where the masters listen for agents (default: ${DEFAULT-VALUE}).")
+    @Option(
+            names = "--agent-masters",
+            paramLabel = "HOST:PORT,...",
+            defaultValue = "127.0.0.1:7201",
+            description = "With --write: where the masters listen for agents (default: ${DEFAULT-VALUE}).")
     private String agentMasters = "";
 
     @Override
@@ -70,16 +98,19 @@ final class InspectCommand extends HactlCommand {
         seeds.addAll(addresses("--member", members));
         HostFileWriter writer = directory == null ? null : writer(directory);
         Duration timeout = Duration.ofMillis(hactl().timeoutMillis());
-        GroupInspection inspection =
-                GroupInspection.run(server.inspector(account(server), serverCa, serverCertificate, serverKey, timeout), seeds);
-        InspectionReport report = inspection.report(writer != null && inspection.hasPlan() ? writer.write(inspection) : List.of());
+        GroupInspection inspection = GroupInspection.run(
+                server.inspector(account(server), serverCa, serverCertificate, serverKey, timeout), seeds);
+        InspectionReport report =
+                inspection.report(writer != null && inspection.hasPlan() ? writer.write(inspection) : List.of());
         if (hactl().isMachineOutput()) {
             hactl().print(AdminClient.toJson(report));
         } else {
             new InspectionPrinter(out(), hactl().printer(), report).print();
         }
         if (writer != null && !inspection.hasPlan()) {
-            throw new CliException(ExitCode.CRITICAL, "--write: nothing was written, because the primary or a server's changes are unknown");
+            throw new CliException(
+                    ExitCode.CRITICAL,
+                    "--write: nothing was written, because the primary or a server's changes are unknown");
         }
         return report.exitCode();
     }
@@ -92,7 +123,8 @@ final class InspectCommand extends HactlCommand {
         if (!NameSyntax.NAME.matcher(site).matches()) {
             throw new CliException(ExitCode.USAGE, "--site: '" + site + "' (must be " + NameSyntax.NAME_EXPECTED + ")");
         }
-        HostFileWriter writer = new HostFileWriter(target, group, site, addresses("--agent-masters", List.of(agentMasters.split(",", -1))));
+        HostFileWriter writer = new HostFileWriter(
+                target, group, site, addresses("--agent-masters", List.of(agentMasters.split(",", -1))));
         writer.requireEmptyDirectory();
         return writer;
     }
@@ -115,12 +147,17 @@ final class InspectCommand extends HactlCommand {
             }
             if (!server.user().isEmpty() && !server.user().equals(account.user())) {
                 throw new CliException(
-                        ExitCode.USAGE, "--credentials-file: user '" + account.user() + "' (must be the URL's user, '" + server.user() + "')");
+                        ExitCode.USAGE,
+                        "--credentials-file: user '" + account.user() + "' (must be the URL's user, '" + server.user()
+                                + "')");
             }
             return account;
         }
         if (server.user().isEmpty() && !server.isRedis()) {
-            throw new CliException(ExitCode.USAGE, "URL: '" + url + "' (must name a user, as in " + server.scheme() + "://reader@" + server.address() + ")");
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "URL: '" + url + "' (must name a user, as in " + server.scheme() + "://reader@" + server.address()
+                            + ")");
         }
         String user = server.user().isEmpty() ? "default" : server.user();
         String password = hactl().context().environment().get("HA_SERVER_PASSWORD");
@@ -131,7 +168,9 @@ final class InspectCommand extends HactlCommand {
         }
         if (password == null && !server.user().isEmpty()) {
             throw new CliException(
-                    ExitCode.USAGE, "no password for " + user + ": set HA_SERVER_PASSWORD (empty for none), give --credentials-file, or use a terminal");
+                    ExitCode.USAGE,
+                    "no password for " + user
+                            + ": set HA_SERVER_PASSWORD (empty for none), give --credentials-file, or use a terminal");
         }
         return new Credentials(user, Objects.requireNonNullElse(password, ""));
     }

@@ -59,24 +59,35 @@ final class PolicyOptions {
     @Option(
             names = "--site-policy",
             paramLabel = "POLICY",
-            description = "Where the next primary may be. any: in any site. prefer-same: in the primary's site if possible."
-                    + " same-only: in another site only if an operator names the member or evacuates the site.")
+            description =
+                    "Where the next primary may be. any: in any site. prefer-same: in the primary's site if possible."
+                            + " same-only: in another site only if an operator names the member or evacuates the site.")
     private @Nullable String sitePolicy;
 
     @Option(
             names = "--promotion-priority",
             paramLabel = "MEMBER=N",
-            description = "A member's promotion priority, from 1 (first) to 9999, or 0 for never; 100 restores the default. May be repeated.")
+            description =
+                    "A member's promotion priority, from 1 (first) to 9999, or 0 for never; 100 restores the default. May be repeated.")
     private @Nullable Map<String, Long> promotionPriorities;
 
     @Option(
             names = "--catch-up-timeout-millis",
             paramLabel = "MILLIS",
-            description = "How long a failover waits for a preferred replica to catch up from the most advanced one; 0 disables the catch-up.")
+            description =
+                    "How long a failover waits for a preferred replica to catch up from the most advanced one; 0 disables the catch-up.")
     private @Nullable Long catchUpTimeoutMillis;
 
     PolicyPatch toPatch() {
-        return new PolicyPatch(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, sitePolicy, catchUpTimeoutMillis,
- promotionPriorities == null ? null : new TreeMap<>(promotionPriorities));
+        return new PolicyPatch(
+                durability,
+                maxLagMillis,
+                maxLagTransactions,
+                onNoSyncReplica,
+                priority,
+                drills,
+                sitePolicy,
+                catchUpTimeoutMillis,
+                promotionPriorities == null ? null : new TreeMap<>(promotionPriorities));
     }
 }

@@ -5,9 +5,10 @@ import picocli.CommandLine.Command;
 
 @Command(
         name = "release",
-        description = "Stops protecting groups and restores the settings of their servers. Shows the plan and prompts for confirmation."
-                + " Switches back to the original primary, and restarts replicas one at a time where needed. Also undoes an unfinished adoption."
-                + " Repeat the command to resume it.")
+        description =
+                "Stops protecting groups and restores the settings of their servers. Shows the plan and prompts for confirmation."
+                        + " Switches back to the original primary, and restarts replicas one at a time where needed. Also undoes an unfinished adoption."
+                        + " Repeat the command to resume it.")
 final class ReleaseCommand extends TransitionCommand {
 
     @Override

@@ -24,10 +24,14 @@ final class TokenCommand extends ParentCommand {
 
     @Command(
             name = "create",
-            description = "Creates a join token, and prints the command that uses it. Any number of hosts can use it until"
-                    + " it expires. It is shown only once.")
+            description =
+                    "Creates a join token, and prints the command that uses it. Any number of hosts can use it until"
+                            + " it expires. It is shown only once.")
     static final class Create extends ArbiterCommand {
-        @Parameters(arity = "0..1", paramLabel = "GROUP", description = "The group that agents may join; it may be new.")
+        @Parameters(
+                arity = "0..1",
+                paramLabel = "GROUP",
+                description = "The group that agents may join; it may be new.")
         private @Nullable String group;
 
         @Option(names = "--master", description = "Join masters instead. Such a token gives control of all groups.")
@@ -56,9 +60,17 @@ final class TokenCommand extends ParentCommand {
             CommandResponse response = submit(
                     client,
                     new AdminCommand.CreateToken(
-                            group, master, token.id(), token.hash(), hosts, millis, hactl().context().user(), requireReason(reason)));
+                            group,
+                            master,
+                            token.id(),
+                            token.hash(),
+                            hosts,
+                            millis,
+                            hactl().context().user(),
+                            requireReason(reason)));
             if (!response.result().accepted()) {
-                throw new CliException(ExitCode.REJECTED, "rejected: " + response.result().message(), response.body());
+                throw new CliException(
+                        ExitCode.REJECTED, "rejected: " + response.result().message(), response.body());
             }
             if (hactl().isMachineOutput()) {
                 hactl().print(JsonNodeFactory.instance
@@ -68,7 +80,8 @@ final class TokenCommand extends ParentCommand {
                         .put("joinAddress", view.joinAddress())
                         .toString());
             } else {
-                out().println((master ? "ha-master" : "ha-agent") + " join " + view.joinAddress() + " --token " + token.text());
+                out().println((master ? "ha-master" : "ha-agent") + " join " + view.joinAddress() + " --token "
+                        + token.text());
             }
             return ExitCode.OK;
         }
@@ -87,7 +100,8 @@ final class TokenCommand extends ParentCommand {
                             token.id(),
                             token.group().isEmpty() ? "masters" : "agents of " + token.group(),
                             TablePrinter.orDash(String.join(",", token.hosts())),
-                            Instant.ofEpochSecond(token.expiresAtMillis() / 1_000).toString(),
+                            Instant.ofEpochSecond(token.expiresAtMillis() / 1_000)
+                                    .toString(),
                             token.actor()))
                     .toList();
             out().print(hactl().printer().table(List.of("ID", "JOINS", "HOSTS", "EXPIRES", "CREATED BY"), rows));

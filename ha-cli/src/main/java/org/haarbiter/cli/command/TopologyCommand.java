@@ -58,7 +58,8 @@ final class TopologyCommand extends ArbiterCommand {
                 .map(member -> member.name() + "=" + member.promotionPriority())
                 .toList();
         if (!priorities.isEmpty()) {
-            out().println("Promotion priorities (lowest first, default 100, 0 never): " + String.join(", ", priorities));
+            out().println("Promotion priorities (lowest first, default 100, 0 never): "
+                    + String.join(", ", priorities));
         }
         if (primaryTreeSize > 0 && primaryTreeSize < rows.size()) {
             out().println((rows.size() - primaryTreeSize) + " of " + rows.size()

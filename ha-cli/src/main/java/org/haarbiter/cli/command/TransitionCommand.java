@@ -44,17 +44,25 @@ abstract class TransitionCommand extends ArbiterCommand {
     @Option(names = "--dry-run", description = "Only show the plan.")
     private boolean dryRun;
 
-    @Option(names = "--no-switchover", description = "Keep the current primary, for clients that use its address. Its restart is left for later.")
+    @Option(
+            names = "--no-switchover",
+            description = "Keep the current primary, for clients that use its address. Its restart is left for later.")
     private boolean noSwitchover;
 
-    @Option(names = "--concurrency", paramLabel = "N", defaultValue = "4",
+    @Option(
+            names = "--concurrency",
+            paramLabel = "N",
+            defaultValue = "4",
             description = "The maximum number of groups in progress, 1 to 100 (default: ${DEFAULT-VALUE}).")
     private int concurrency;
 
     @Option(names = "--reason", paramLabel = "TEXT", description = "The reason, recorded in the audit log.")
     private @Nullable String reason;
 
-    @Option(names = "--wait-timeout", paramLabel = "SECONDS", defaultValue = "3600",
+    @Option(
+            names = "--wait-timeout",
+            paramLabel = "SECONDS",
+            defaultValue = "3600",
             description = "The maximum time to wait for each group (default: ${DEFAULT-VALUE}).")
     private int waitTimeoutSeconds;
 
@@ -93,11 +101,18 @@ abstract class TransitionCommand extends ArbiterCommand {
             throw new CliException(ExitCode.USAGE, "--concurrency: " + concurrency + " (must be 1 to 100)");
         }
         String auditReason = reason == null ? "hactl " + spec().name() : requireReason(reason);
-        List<String> ready = showPlans(client, all
-                ? client.read(client.get("/v1/status"), StatusView.class).groups().stream().map(GroupSummary::name).toList()
-                : groups.stream().distinct().toList());
+        List<String> ready = showPlans(
+                client,
+                all
+                        ? client.read(client.get("/v1/status"), StatusView.class).groups().stream()
+                                .map(GroupSummary::name)
+                                .toList()
+                        : groups.stream().distinct().toList());
         if (!dryRun && !ready.isEmpty()) {
-            confirmation.require(hactl(), "This will " + spec().name() + " " + String.join(", ", ready) + ".", ready.size() == 1 ? ready.get(0) : "yes");
+            confirmation.require(
+                    hactl(),
+                    "This will " + spec().name() + " " + String.join(", ", ready) + ".",
+                    ready.size() == 1 ? ready.get(0) : "yes");
             execute(client, new ArrayDeque<>(ready), auditReason);
         }
         return ExitCode.OK;
@@ -123,7 +138,8 @@ abstract class TransitionCommand extends ArbiterCommand {
             }
         }
         if (!rejections.isEmpty()) {
-            throw new CliException(ExitCode.REJECTED, "rejected, and nothing was changed: " + String.join("; ", rejections));
+            throw new CliException(
+                    ExitCode.REJECTED, "rejected, and nothing was changed: " + String.join("; ", rejections));
         }
         return ready;
     }
@@ -160,9 +176,11 @@ abstract class TransitionCommand extends ArbiterCommand {
             pause();
         }
         if (!failures.isEmpty()) {
-            throw new CliException(ExitCode.INCOMPLETE, String.join("; ", failures)
-                    + (queued.isEmpty() ? "" : "; " + queued.size() + " more group(s) were not started")
-                    + " (fix the cause and repeat the command; groups that have started continue as soon as they can)");
+            throw new CliException(
+                    ExitCode.INCOMPLETE,
+                    String.join("; ", failures)
+                            + (queued.isEmpty() ? "" : "; " + queued.size() + " more group(s) were not started")
+                            + " (fix the cause and repeat the command; groups that have started continue as soon as they can)");
         }
     }
 
@@ -170,7 +188,10 @@ abstract class TransitionCommand extends ArbiterCommand {
     private @Nullable String start(AdminClient client, String group, String auditReason) throws CliException {
         long start = System.nanoTime();
         for (int attempt = 1; !awaitPlan(client, group).view().state().equals("done"); attempt++) {
-            CommandResult result = submit(client, command(group, noSwitchover, hactl().context().user(), auditReason)).result();
+            CommandResult result = submit(
+                            client,
+                            command(group, noSwitchover, hactl().context().user(), auditReason))
+                    .result();
             if (result.accepted()) {
                 break;
             }
@@ -194,14 +215,16 @@ abstract class TransitionCommand extends ArbiterCommand {
         long now = System.nanoTime();
         boolean blocked = view.state().equals("blocked");
         progress.unblockedNanos = blocked ? progress.unblockedNanos : now;
-        if (!view.message().equals(progress.printed) && (!blocked || now - progress.unblockedNanos > REPORT_BLOCKED_NANOS)) {
+        if (!view.message().equals(progress.printed)
+                && (!blocked || now - progress.unblockedNanos > REPORT_BLOCKED_NANOS)) {
             progress.printed = view.message();
             printMessage(fetched, (blocked ? "waiting: " : "") + view.message());
         }
         if (view.state().equals("done")) {
             return true;
         }
-        if (now - progress.unblockedNanos > GIVE_UP_BLOCKED_NANOS || now - progress.startNanos > TimeUnit.SECONDS.toNanos(waitTimeoutSeconds)) {
+        if (now - progress.unblockedNanos > GIVE_UP_BLOCKED_NANOS
+                || now - progress.startNanos > TimeUnit.SECONDS.toNanos(waitTimeoutSeconds)) {
             failures.add(progress.group + " has not finished: " + view.message());
             return true;
         }
@@ -217,8 +240,12 @@ abstract class TransitionCommand extends ArbiterCommand {
         List<List<String>> rows = new ArrayList<>();
         Set<String> notices = new LinkedHashSet<>(view.notices());
         for (TransitionView.PendingChange change : view.changes()) {
-            rows.add(List.of(change.setting(), TablePrinter.orDash(change.current()), TablePrinter.orDash(change.desired()),
-                    change.method(), String.join(", ", change.members())));
+            rows.add(List.of(
+                    change.setting(),
+                    TablePrinter.orDash(change.current()),
+                    TablePrinter.orDash(change.desired()),
+                    change.method(),
+                    String.join(", ", change.members())));
             if (!change.reason().isEmpty()) {
                 notices.add(change.setting() + ": " + change.reason());
             }
@@ -255,7 +282,9 @@ abstract class TransitionCommand extends ArbiterCommand {
                 String body = client.get(path);
                 return new Fetched(client.read(body, TransitionView.class), body);
             } catch (CliException e) {
-                boolean retriable = e.exitCode() == ExitCode.NO_LEADER || e.exitCode() == ExitCode.UNREACHABLE || e.exitCode() == ExitCode.INCOMPLETE;
+                boolean retriable = e.exitCode() == ExitCode.NO_LEADER
+                        || e.exitCode() == ExitCode.UNREACHABLE
+                        || e.exitCode() == ExitCode.INCOMPLETE;
                 if (!retriable || System.nanoTime() - start > RETRY_NANOS) {
                     throw e;
                 }

@@ -81,7 +81,9 @@ final class DiscoveredTopology {
 
     /** The server at an address; null if it cannot be inspected. Each address is tried once. */
     private @Nullable TopologyNode locate(HostPort address) {
-        if (!reached.containsKey(address) && !failures.containsKey(address) && reached.size() + failures.size() < MAX_ADDRESSES) {
+        if (!reached.containsKey(address)
+                && !failures.containsKey(address)
+                && reached.size() + failures.size() < MAX_ADDRESSES) {
             try {
                 TopologyNode server = inspector.locate(address);
                 reached.put(
@@ -121,7 +123,8 @@ final class DiscoveredTopology {
         }
         // Replication may use a name or a network that this host cannot reach.
         return members.stream()
-                .filter(member -> !member.equals(server) && member.replicationId().equals(link.replicationId()))
+                .filter(member ->
+                        !member.equals(server) && member.replicationId().equals(link.replicationId()))
                 .findFirst()
                 .orElse(null);
     }
@@ -129,14 +132,16 @@ final class DiscoveredTopology {
     /** The only member without a source; null if there is none, or more than one. */
     @Nullable
     TopologyNode primary() {
-        List<TopologyNode> roots = members.stream().filter(member -> member.source() == null).toList();
+        List<TopologyNode> roots =
+                members.stream().filter(member -> member.source() == null).toList();
         return roots.size() == 1 ? roots.get(0) : null;
     }
 
     /** The members that receive directly from this one. */
     List<TopologyNode> connectedReplicas(TopologyNode source) {
         return members.stream()
-                .filter(member -> member.source() != null && member.source().receiving() && source.equals(sourceOf(member)))
+                .filter(member ->
+                        member.source() != null && member.source().receiving() && source.equals(sourceOf(member)))
                 .toList();
     }
 
@@ -157,7 +162,8 @@ final class DiscoveredTopology {
                 checkLink(link, found);
             }
             checkPeers(member, found);
-            found.forEach(problem -> all.add(problem.withSubject(member.address().toString())));
+            found.forEach(
+                    problem -> all.add(problem.withSubject(member.address().toString())));
         }
         return all;
     }
@@ -215,21 +221,25 @@ final class DiscoveredTopology {
         String remedy = "Repair and start replication before the adoption.";
         if (!link.receiving()) {
             found.add(Problem.warning(
-                    ProblemCode.REPLICATION_RECEIVER_STOPPED, "The replica receives nothing from " + link.address() + cause, remedy));
+                    ProblemCode.REPLICATION_RECEIVER_STOPPED,
+                    "The replica receives nothing from " + link.address() + cause,
+                    remedy));
         }
         if (!link.applying()) {
-            found.add(Problem.warning(ProblemCode.REPLICATION_APPLIER_STOPPED, "The replica's applier is stopped" + cause, remedy));
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_APPLIER_STOPPED, "The replica's applier is stopped" + cause, remedy));
         }
     }
 
     private void checkPeers(TopologyNode member, List<Problem> found) {
         if (unidentifiedReplicas(member) > 0) {
-            found.add(Problem.warning(
-                    ProblemCode.SERVER_NOT_INSPECTED,
-                    unidentifiedReplicas(member) + " of its replication clients (connected from "
-                            + String.join(", ", member.replicaHosts()) + ") cannot be inspected."
-                            + describeFailures(member, member.replicaAddresses()),
-                    "Name each missing replica with --member HOST:PORT. A backup or change data capture tool is not a member."));
+            found.add(
+                    Problem.warning(
+                            ProblemCode.SERVER_NOT_INSPECTED,
+                            unidentifiedReplicas(member) + " of its replication clients (connected from "
+                                    + String.join(", ", member.replicaHosts()) + ") cannot be inspected."
+                                    + describeFailures(member, member.replicaAddresses()),
+                            "Name each missing replica with --member HOST:PORT. A backup or change data capture tool is not a member."));
         }
         for (TopologyNode other : members.subList(0, members.indexOf(member))) {
             if (!member.replicationId().isEmpty() && member.replicationId().equals(other.replicationId())) {

@@ -44,12 +44,14 @@ public final class GroupInspection {
     public static GroupInspection run(ServerInspector inspector, List<HostPort> seeds) throws CliException {
         GroupInspection inspection = new GroupInspection(DiscoveredTopology.discover(inspector, seeds));
         for (TopologyNode member : inspection.topology.members().stream()
-                .sorted(Comparator.comparing((TopologyNode node) -> node.source() != null).thenComparing(TopologyNode::address))
+                .sorted(Comparator.comparing((TopologyNode node) -> node.source() != null)
+                        .thenComparing(TopologyNode::address))
                 .toList()) {
             try {
                 inspection.assessments.put(member, inspector.assess(member));
                 if (member.equals(inspection.primary)) {
-                    inspection.primaryPosition = inspector.locate(member.address()).position();
+                    inspection.primaryPosition =
+                            inspector.locate(member.address()).position();
                 }
             } catch (InspectionException e) {
                 throw DiscoveredTopology.toCliException(member.address(), e);
@@ -103,7 +105,8 @@ public final class GroupInspection {
         } else if (!member.equals(primary)) {
             compare(member, primary, found, skipped);
         }
-        found.forEach(problem -> problems.add(problem.withSubject(member.address().toString())));
+        found.forEach(
+                problem -> problems.add(problem.withSubject(member.address().toString())));
         TopologyNode.Source link = member.source();
         TopologyNode source = topology.sourceOf(member);
         return new InspectionReport.Server(
@@ -134,14 +137,17 @@ public final class GroupInspection {
                     "Finish the upgrade."));
             skipped.add(SkippedCheck.failed("account drift", "privileges differ between release series"));
         }
-        found.addAll(assessment(replica).config().differences(assessment(root).config(), root.address().toString()));
+        found.addAll(assessment(replica)
+                .config()
+                .differences(assessment(root).config(), root.address().toString()));
         Position position = replica.position();
         if (position == null || primaryPosition == null) {
             skipped.add(SkippedCheck.failed("errant transactions", "the replica or the primary logs no GTIDs"));
         } else if (!primaryPosition.covers(position)) {
             found.add(Problem.warning(
                     ProblemCode.ERRANT_TRANSACTIONS,
-                    "The replica has changes that the primary lacks: " + position.minus(primaryPosition).abbreviated() + ".",
+                    "The replica has changes that the primary lacks: "
+                            + position.minus(primaryPosition).abbreviated() + ".",
                     "Find out what they changed, and rebuild the replica if its data differs."));
         }
     }
@@ -154,11 +160,13 @@ public final class GroupInspection {
         List<TopologyNode> restarts = needing(ServerChange.Method.RESTART);
         restarts.stream()
                 .filter(member -> !member.equals(root))
-                .forEach(member -> steps.add("Restart the replica " + member.address() + ", and wait until it replicates again."));
+                .forEach(member ->
+                        steps.add("Restart the replica " + member.address() + ", and wait until it replicates again."));
         steps.add("Take control of the group, and install the configuration with which each server starts fenced."
                 + (restarts.isEmpty() ? " No server is restarted." : ""));
         if (restarts.contains(root)) {
-            steps.add("Switch over from " + root.address() + " to a replica. Writes pause briefly, and clients must follow.");
+            steps.add("Switch over from " + root.address()
+                    + " to a replica. Writes pause briefly, and clients must follow.");
             steps.add("Restart the former primary " + root.address() + ".");
         }
         return steps;

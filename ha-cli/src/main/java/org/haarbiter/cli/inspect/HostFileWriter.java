@@ -42,7 +42,9 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
     public void requireEmptyDirectory() throws CliException {
         String[] entries = directory.toFile().list();
         if (Files.exists(directory, LinkOption.NOFOLLOW_LINKS) && (entries == null || entries.length > 0)) {
-            throw new CliException(ExitCode.USAGE, "--write: " + directory + " (must be a new or empty directory; nothing was written)");
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--write: " + directory + " (must be a new or empty directory; nothing was written)");
         }
     }
 
@@ -52,11 +54,15 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
      * @throws CliException if a member is known only by a loopback address, or a file exists or cannot be written; files already written remain
      */
     public List<String> write(GroupInspection inspection) throws CliException {
-        List<HostPort> loopback = inspection.assessments().keySet().stream().map(TopologyNode::address).filter(HostPort::onLoopback).toList();
+        List<HostPort> loopback = inspection.assessments().keySet().stream()
+                .map(TopologyNode::address)
+                .filter(HostPort::onLoopback)
+                .toList();
         if (!loopback.isEmpty() && loopback.size() < inspection.assessments().size()) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "--write: " + loopback.get(0) + " (must be inspected at an address that the other members can reach; nothing was written)");
+                    "--write: " + loopback.get(0)
+                            + " (must be inspected at an address that the other members can reach; nothing was written)");
         }
         Credentials agent = new Credentials(ServerInspector.AGENT_USER, newPassword());
         Credentials replication = new Credentials(ServerInspector.REPLICATION_USER, newPassword());
@@ -70,7 +76,14 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
             if (needsReplicationAccount(server)) {
                 files.put(home.resolve(REPLICATION_CREDENTIALS), credentials(replication));
             }
-            assessment.files().generate(agent, replication).forEach((name, lines) -> files.put(home.resolve(name), lines.stream().map(line -> TextSanitizer.sanitize(line) + "\n").collect(Collectors.joining())));
+            assessment
+                    .files()
+                    .generate(agent, replication)
+                    .forEach((name, lines) -> files.put(
+                            home.resolve(name),
+                            lines.stream()
+                                    .map(line -> TextSanitizer.sanitize(line) + "\n")
+                                    .collect(Collectors.joining())));
         });
         for (Map.Entry<Path, String> file : files.entrySet()) {
             try {
@@ -97,7 +110,8 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
     /** A valid member and directory name, whatever host name a server has reported. */
     private static String memberName(TopologyNode server) {
         String host = server.address().host().replaceAll("[^A-Za-z0-9.]", "-").replaceFirst("^[-.]+", "");
-        return host.substring(0, Math.min(host.length(), 57)) + "-" + server.address().port();
+        return host.substring(0, Math.min(host.length(), 57)) + "-"
+                + server.address().port();
     }
 
     private String agentSettings(TopologyNode server, ServerAssessment assessment, int indexOnHost) {
@@ -113,10 +127,12 @@ public record HostFileWriter(Path directory, String group, String site, List<Hos
         settings.put("address", server.address().toString());
         settings.put("agent-address", new HostPort(server.address().host(), FIRST_AGENT_PORT + indexOnHost).toString());
         settings.put("masters", masters.stream().map(HostPort::toString).toList());
-        settings.put("state-directory", "/var/lib/ha-arbiter/agent" + (indexOnHost == 0 ? "" : "/" + memberName(server)));
+        settings.put(
+                "state-directory", "/var/lib/ha-arbiter/agent" + (indexOnHost == 0 ? "" : "/" + memberName(server)));
         settings.put("engine", server.engine());
         settings.put("server", section);
-        return "# Written by hactl inspect. Check 'address', 'masters' and 'site', and add 'tls': see docs/how-to/inspect.md.\n" + YamlText.of(settings);
+        return "# Written by hactl inspect. Check 'address', 'masters' and 'site', and add 'tls': see docs/how-to/inspect.md.\n"
+                + YamlText.of(settings);
     }
 
     private static String credentials(Credentials account) {

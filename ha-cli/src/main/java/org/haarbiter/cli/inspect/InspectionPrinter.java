@@ -31,10 +31,14 @@ public record InspectionPrinter(PrintWriter out, TablePrinter printer, Inspectio
         section("CHANGES THAT NEED A RESTART", changes(ServerChange.Method.RESTART));
         section(
                 "ORDER OF ADOPTION",
-                IntStream.range(0, report.steps().size()).mapToObj(i -> (i + 1) + ". " + report.steps().get(i)).toList());
+                IntStream.range(0, report.steps().size())
+                        .mapToObj(i -> (i + 1) + ". " + report.steps().get(i))
+                        .toList());
         section("EFFECTS ON APPLICATIONS", report.effects());
         section("ADDED COMMIT LATENCY", commitWaits());
-        section("NOT CHECKED", perServer(server -> server.notChecked().stream().map(check -> check.check() + ": " + check.reason())));
+        section(
+                "NOT CHECKED",
+                perServer(server -> server.notChecked().stream().map(check -> check.check() + ": " + check.reason())));
         section("FILES WRITTEN", report.written());
         out.println();
         new ProblemPrinter(out, printer).print(mergedProblems());
@@ -63,7 +67,8 @@ public record InspectionPrinter(PrintWriter out, TablePrinter printer, Inspectio
                     ServerChange change = entry.getKey();
                     return Stream.of(
                             (change.stage() > 0 ? "stage " + change.stage() + ": " : "") + change.setting() + ": "
-                                    + orUnset(change.current()) + " -> " + orUnset(change.desired()) + " (" + names(entry.getValue()) + ")",
+                                    + orUnset(change.current()) + " -> " + orUnset(change.desired()) + " ("
+                                    + names(entry.getValue()) + ")",
                             "    " + change.reason());
                 })
                 .filter(line -> !line.isBlank())
@@ -73,12 +78,16 @@ public record InspectionPrinter(PrintWriter out, TablePrinter printer, Inspectio
     private List<String> commitWaits() {
         List<String> lines = new ArrayList<>();
         for (InspectionReport.CommitWait wait : report.commitWaits()) {
-            lines.add(wait.replica() == null
-                    ? "Measured by the primary: its semi-sync commits have waited " + millis(wait.maxMicros()) + " on average."
-                    : "Round trip from the primary to " + wait.replica() + ": " + millis(wait.minMicros()) + " to " + millis(wait.maxMicros()));
+            lines.add(
+                    wait.replica() == null
+                            ? "Measured by the primary: its semi-sync commits have waited " + millis(wait.maxMicros())
+                                    + " on average."
+                            : "Round trip from the primary to " + wait.replica() + ": " + millis(wait.minMicros())
+                                    + " to " + millis(wait.maxMicros()));
         }
         if (report.servers().size() > 1 && !lines.isEmpty()) {
-            lines.add("The ranges are estimated from hactl's round trips to both servers, and are narrowest on the primary's host.");
+            lines.add(
+                    "The ranges are estimated from hactl's round trips to both servers, and are narrowest on the primary's host.");
             lines.add("A commit also waits for the replica to flush its relay log, which they do not include.");
         }
         return lines;
@@ -88,26 +97,34 @@ public record InspectionPrinter(PrintWriter out, TablePrinter printer, Inspectio
         return subjects(server -> report.problems().stream()
                         .filter(problem -> problem.subject().equals(server.address()))
                         .map(problem -> problem.withSubject("")))
-                .entrySet().stream()
+                .entrySet()
+                .stream()
                 .map(entry -> entry.getKey().withSubject(names(entry.getValue())))
                 .toList();
     }
 
     private List<String> perServer(Function<InspectionReport.Server, Stream<String>> lines) {
-        return subjects(lines).entrySet().stream().map(entry -> entry.getKey() + " (" + names(entry.getValue()) + ")").toList();
+        return subjects(lines).entrySet().stream()
+                .map(entry -> entry.getKey() + " (" + names(entry.getValue()) + ")")
+                .toList();
     }
 
     /** The addresses of the servers that have each item. */
     private <T> Map<T, List<String>> subjects(Function<InspectionReport.Server, Stream<T>> items) {
         Map<T, List<String>> subjects = new LinkedHashMap<>();
         for (InspectionReport.Server server : report.servers()) {
-            items.apply(server).distinct().forEach(item -> subjects.computeIfAbsent(item, key -> new ArrayList<>()).add(server.address()));
+            items.apply(server)
+                    .distinct()
+                    .forEach(item -> subjects.computeIfAbsent(item, key -> new ArrayList<>())
+                            .add(server.address()));
         }
         return subjects;
     }
 
     private String names(List<String> addresses) {
-        return addresses.size() > 1 && addresses.size() == report.servers().size() ? "all servers" : String.join(", ", addresses);
+        return addresses.size() > 1 && addresses.size() == report.servers().size()
+                ? "all servers"
+                : String.join(", ", addresses);
     }
 
     private void section(String title, List<String> lines) {

@@ -60,7 +60,10 @@ public record InspectionReport(
 
     /** The exit code for the worst problem, as for {@code hactl check}. */
     public int exitCode() {
-        return switch (problems.stream().map(Problem::severity).max(Comparator.naturalOrder()).orElse(Severity.INFO)) {
+        return switch (problems.stream()
+                .map(Problem::severity)
+                .max(Comparator.naturalOrder())
+                .orElse(Severity.INFO)) {
             case INFO -> ExitCode.OK;
             case WARNING -> ExitCode.WARNING;
             case CRITICAL -> ExitCode.CRITICAL;

@@ -45,7 +45,9 @@ public record ServerUrl(String scheme, String user, HostPort address) {
         String port = Objects.requireNonNullElse(url.group(4), url.group(1).startsWith("redis") ? "6379" : "3306");
         try {
             return new ServerUrl(
-                    url.group(1), Objects.requireNonNullElse(url.group(2), ""), HostPort.parse(url.group(3) + ":" + port));
+                    url.group(1),
+                    Objects.requireNonNullElse(url.group(2), ""),
+                    HostPort.parse(url.group(3) + ":" + port));
         } catch (IllegalArgumentException e) {
             throw new CliException(ExitCode.USAGE, "URL: " + e.getMessage());
         }
@@ -69,11 +71,15 @@ public record ServerUrl(String scheme, String user, HostPort address) {
         try {
             if (isRedis() && ca != null && certificate != null && key != null) {
                 return new RedisInspector(
-                        account, TlsContext.load(new TlsSettings(certificate, key, ca, true)).clientContext(), timeout);
+                        account,
+                        TlsContext.load(new TlsSettings(certificate, key, ca, true))
+                                .clientContext(),
+                        timeout);
             }
             if (certificate != null || key != null) {
                 throw new CliException(
-                        ExitCode.USAGE, "--server-cert and --server-key must be given together, with --server-ca, and only for Redis");
+                        ExitCode.USAGE,
+                        "--server-cert and --server-key must be given together, with --server-ca, and only for Redis");
             }
             TrustManager[] trust = ca == null ? null : new TrustManager[] {CaCertificates.trustManager(ca)};
             if (!isRedis()) {
@@ -86,7 +92,8 @@ public record ServerUrl(String scheme, String user, HostPort address) {
             }
             return new RedisInspector(account, tls, timeout);
         } catch (IOException | GeneralSecurityException e) {
-            throw new CliException(ExitCode.USAGE, "--server-ca: " + ca + " (must be a file with PEM certificates): " + e);
+            throw new CliException(
+                    ExitCode.USAGE, "--server-ca: " + ca + " (must be a file with PEM certificates): " + e);
         } catch (SettingsException e) {
             throw new CliException(ExitCode.USAGE, "the TLS files cannot be used: " + e.getMessage());
         }

@@ -50,7 +50,8 @@ class JsonRecordReaderTest {
                 5);
         assertThat(reader.read(new ObjectMapper().writeValueAsString(log), AuditLogView.class))
                 .isEqualTo(log);
-        GroupSettings settings = new GroupSettings(new PolicyPatch("bounded", 100L, null, null, 3L, null, null, null, null), List.of());
+        GroupSettings settings =
+                new GroupSettings(new PolicyPatch("bounded", 100L, null, null, 3L, null, null, null, null), List.of());
         assertThat(reader.read(new ObjectMapper().writeValueAsString(settings), GroupSettings.class))
                 .isEqualTo(settings);
     }

@@ -92,16 +92,25 @@ class GroupApplyTest {
 
     @Test
     void fileReplacesPromotionPrioritiesAndSurvivesExport() throws IOException {
-        assertThat(hactl("group", "set", "orders", "--promotion-priority", "db-2=10000", REASON).err()).contains("10000 (must be 0 to 9999)");
-        assertThat(hactl("group", "set", "orders", "--site-policy", "near", REASON).err()).contains("any, prefer-same, same-only");
+        assertThat(hactl("group", "set", "orders", "--promotion-priority", "db-2=10000", REASON)
+                        .err())
+                .contains("10000 (must be 0 to 9999)");
+        assertThat(hactl("group", "set", "orders", "--site-policy", "near", REASON)
+                        .err())
+                .contains("any, prefer-same, same-only");
         hactl("group", "set", "orders", "--promotion-priority", "db-2=10", "--catch-up-timeout-millis", "0", REASON);
-        String file = file("sites.yaml", "groups: {orders: {site-policy: prefer-same, members: {db-3: {promotion-priority: 0}}}}");
+        String file = file(
+                "sites.yaml", "groups: {orders: {site-policy: prefer-same, members: {db-3: {promotion-priority: 0}}}}");
         assertThat(hactl("group", "apply", "-f", file, REASON).out())
                 .contains("site-policy: any -> prefer-same", "of db-2: 10 -> 100", "of db-3: 100 -> 0");
-        assertThat(hactl("topology", "orders").out()).contains("site-policy prefer-same", "catch-up timeout 0 ms", "never): db-3=0");
-        GroupSettings settings = Objects.requireNonNull(GroupFile.read(List.of(Path.of(file))).get("orders"));
+        assertThat(hactl("topology", "orders").out())
+                .contains("site-policy prefer-same", "catch-up timeout 0 ms", "never): db-3=0");
+        GroupSettings settings =
+                Objects.requireNonNull(GroupFile.read(List.of(Path.of(file))).get("orders"));
         String exported = file("exported.yaml", GroupFile.toYaml("orders", settings));
-        assertThat(GroupFile.read(List.of(Path.of(exported))).values()).extracting(GroupSettings::policy).containsExactly(settings.policy());
+        assertThat(GroupFile.read(List.of(Path.of(exported))).values())
+                .extracting(GroupSettings::policy)
+                .containsExactly(settings.policy());
         assertThat(hactl("group", "apply", "-f", exported, REASON).out()).contains("0 changed");
     }
 

@@ -28,8 +28,7 @@ class SuggestedCommandsTest {
     private static final Path SOURCES = Path.of("..");
 
     /** A suggested command in parentheses. Other mentions of hactl are not parenthesized. */
-    private static final Pattern PARENTHESIZED =
-            Pattern.compile("\\(?(?:first: |or )?hactl ([^()\"]+)\\)");
+    private static final Pattern PARENTHESIZED = Pattern.compile("\\(?(?:first: |or )?hactl ([^()\"]+)\\)");
 
     /** A command in a problem's remedy. If its name is a variable in the source, only the scenario files cover it. */
     private static final Pattern QUOTED = Pattern.compile("'hactl (?!1 )([^']+)'");

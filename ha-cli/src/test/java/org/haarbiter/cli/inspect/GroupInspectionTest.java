@@ -40,8 +40,17 @@ class GroupInspectionTest {
 
         @Override
         public ServerAssessment assess(TopologyNode server) {
-            return new ServerAssessment(List.of(), List.of(), List.of(), ConfigSnapshot.UNKNOWN, Long.parseLong(server.replicationId()) * 1_000, 0,
-                    List.of(), List.of(), Map.of(), (agent, replication) -> Map.of());
+            return new ServerAssessment(
+                    List.of(),
+                    List.of(),
+                    List.of(),
+                    ConfigSnapshot.UNKNOWN,
+                    Long.parseLong(server.replicationId()) * 1_000,
+                    0,
+                    List.of(),
+                    List.of(),
+                    Map.of(),
+                    (agent, replication) -> Map.of());
         }
     };
 
@@ -51,9 +60,19 @@ class GroupInspectionTest {
 
     /** Adds a server. Every replica's source has the ID 1. */
     private void server(String host, String id, @Nullable String source, String... replicas) {
-        network.put(host, new TopologyNode(address(host), id, id, "mysql", "8.4.2", source == null, null,
-                source == null ? null : new TopologyNode.Source(address(source), "1", true, true, "", 0L),
-                List.of(replicas), Stream.of(replicas).map(GroupInspectionTest::address).toList()));
+        network.put(
+                host,
+                new TopologyNode(
+                        address(host),
+                        id,
+                        id,
+                        "mysql",
+                        "8.4.2",
+                        source == null,
+                        null,
+                        source == null ? null : new TopologyNode.Source(address(source), "1", true, true, "", 0L),
+                        List.of(replicas),
+                        Stream.of(replicas).map(GroupInspectionTest::address).toList()));
     }
 
     private GroupInspection inspect(String host) throws CliException {
@@ -67,7 +86,9 @@ class GroupInspectionTest {
         server("b", "2", "virtual-ip");
         server("c", "30", "private-name");
         InspectionReport report = inspect("a").report(List.of());
-        assertThat(report.servers()).extracting(InspectionReport.Server::source).containsExactly(null, "a:3306", "a:3306");
+        assertThat(report.servers())
+                .extracting(InspectionReport.Server::source)
+                .containsExactly(null, "a:3306", "a:3306");
         assertThat(report.problems()).isEmpty();
         assertThat(report.commitWaits()).contains(new InspectionReport.CommitWait("c:3306", 29_000, 31_000));
     }
@@ -98,8 +119,11 @@ class GroupInspectionTest {
     @Test
     void parsesUrlsAndNeverRepeatsPassword() throws CliException {
         assertThat(ServerUrl.parse("redis://[::1]")).isEqualTo(new ServerUrl("redis", "", new HostPort("::1", 6379)));
-        for (String url : List.of("mysql://u:hunter@2@a", "u:hunter@a", "mysql://a?password=hunter", "pg://a", "mysql://a:0")) {
-            assertThatThrownBy(() -> ServerUrl.parse(url)).hasMessageContaining("must be").hasMessageNotContaining("hunter");
+        for (String url :
+                List.of("mysql://u:hunter@2@a", "u:hunter@a", "mysql://a?password=hunter", "pg://a", "mysql://a:0")) {
+            assertThatThrownBy(() -> ServerUrl.parse(url))
+                    .hasMessageContaining("must be")
+                    .hasMessageNotContaining("hunter");
         }
     }
 

@@ -200,7 +200,8 @@ public sealed interface AdminCommand {
      * @param noSwitchover keep the primary, even if it needs a restart
      * @param ignoreUnmanagedReplicas proceed although replicas without an agent are connected to the primary
      */
-    record Adopt(String group, boolean noSwitchover, boolean ignoreUnmanagedReplicas, String actor, String reason) implements AdminOnly {}
+    record Adopt(String group, boolean noSwitchover, boolean ignoreUnmanagedReplicas, String actor, String reason)
+            implements AdminOnly {}
 
     /**
      * Stops managing a group and restores the settings of its servers, or resumes that. Rejected until the agents have reported their

@@ -10,7 +10,8 @@ import java.util.List;
  * @param tokens the tokens that have not expired
  * @param certificates the latest certificate of each agent, and the intermediate CA of each master
  */
-public record EnrollmentsView(String joinAddress, String pin, List<TokenInfo> tokens, List<CertificateInfo> certificates) {
+public record EnrollmentsView(
+        String joinAddress, String pin, List<TokenInfo> tokens, List<CertificateInfo> certificates) {
 
     /**
      * A join token without its secret.

@@ -15,7 +15,13 @@ import java.util.List;
  * @param notices what applications and operators will notice
  */
 public record TransitionView(
-        String group, String command, String state, String message, List<PendingChange> changes, List<String> steps, List<String> notices) {
+        String group,
+        String command,
+        String state,
+        String message,
+        List<PendingChange> changes,
+        List<String> steps,
+        List<String> notices) {
 
     /** Copies the lists. */
     public TransitionView {
@@ -34,7 +40,8 @@ public record TransitionView(
      * @param method {@code online}, {@code config-file} or {@code restart}
      * @param reason why the change is needed; may be empty
      */
-    public record PendingChange(List<String> members, String setting, String current, String desired, String method, String reason) {
+    public record PendingChange(
+            List<String> members, String setting, String current, String desired, String method, String reason) {
 
         /** Copies the list. */
         public PendingChange {

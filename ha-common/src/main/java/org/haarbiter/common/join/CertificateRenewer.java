@@ -99,7 +99,8 @@ public final class CertificateRenewer implements AutoCloseable {
             List<X509Certificate> chain = Pem.readCertificates(files.certificate());
             Instant now = Instant.now();
             // The key of a removed master can be revoked only when no certificate depends on it.
-            boolean issuerRemoved = !Collections.disjoint(KeyIds.of(chain), current.removed().keySet());
+            boolean issuerRemoved =
+                    !Collections.disjoint(KeyIds.of(chain), current.removed().keySet());
             if ((issuerRemoved && current.version() > renewedAtVersion)
                     || (isDue(chain.get(0), now) && now.isAfter(renewedAt.plus(MIN_INTERVAL)))) {
                 renew(current, chain.get(0));

@@ -49,12 +49,14 @@ public final class JoinClient {
             throw new JoinException("the CA of " + master + " is not the one that the token pins, so the token was not"
                     + " sent. It belongs to another arbiter cluster, or the connection is intercepted");
         }
-        PeerVerifier verifier = IdentityRules.DEFAULTS.withCluster(offered.getCluster()).anyMaster();
+        PeerVerifier verifier =
+                IdentityRules.DEFAULTS.withCluster(offered.getCluster()).anyMaster();
         this.transport = new JoinTransport(
                 context(SslContextBuilder.forClient().trustManager(Pem.parseCertificates(ca))),
                 session -> verifier.verify(CertificateNames.of(session)),
                 null);
-        this.scope = transport.call(masters, JoinRoute.TOKEN, JoinRequest.newBuilder().setToken(token.text()), RETRY_FOR);
+        this.scope = transport.call(
+                masters, JoinRoute.TOKEN, JoinRequest.newBuilder().setToken(token.text()), RETRY_FOR);
     }
 
     /**
@@ -131,7 +133,8 @@ public final class JoinClient {
     }
 
     /** Sends an enrollment request for this key from this host, and stores the root CAs and the roster. */
-    public JoinResponse enroll(JoinRoute route, JoinRequest.Builder request, KeyPair keys, String host, TlsDirectory files)
+    public JoinResponse enroll(
+            JoinRoute route, JoinRequest.Builder request, KeyPair keys, String host, TlsDirectory files)
             throws JoinException, IOException {
         JoinResponse response = new JoinTransport(
                         transport.context(), transport.verifier(), new InetSocketAddress(host, 0).getAddress())

@@ -44,15 +44,17 @@ public record JoinToken(String id, String secret, String pin) {
 
     /** 160 bits of the SHA-256 of the root CAs, in PEM, and of the cluster ID: several clusters may share a company CA. */
     public static String pin(String cluster, String ca) {
-        return KeyIds.sha256((cluster.length() + ":" + cluster + ca).getBytes(StandardCharsets.UTF_8)).substring(0, 40);
+        return KeyIds.sha256((cluster.length() + ":" + cluster + ca).getBytes(StandardCharsets.UTF_8))
+                .substring(0, 40);
     }
 
     /** Parses a token. The exception does not repeat the text. */
     public static JoinToken parse(String text) throws JoinException {
         Matcher parts = SYNTAX.matcher(text.strip());
         if (!parts.matches()) {
-            throw new JoinException("the token is malformed (must be ID.SECRET.PIN, 82 characters, as 'hactl token create'"
-                    + " prints it; got " + text.strip().length() + " characters)");
+            throw new JoinException(
+                    "the token is malformed (must be ID.SECRET.PIN, 82 characters, as 'hactl token create'"
+                            + " prints it; got " + text.strip().length() + " characters)");
         }
         return new JoinToken(parts.group(1), parts.group(2), parts.group(3));
     }
@@ -72,7 +74,8 @@ public record JoinToken(String id, String secret, String pin) {
         }
         String text = option != null ? option : environment.get(VARIABLE);
         if (text == null) {
-            throw new JoinException("missing --token, --token-file or " + VARIABLE + " ('hactl token create' prints one)");
+            throw new JoinException(
+                    "missing --token, --token-file or " + VARIABLE + " ('hactl token create' prints one)");
         }
         return parse(text);
     }

@@ -38,7 +38,9 @@ import org.slf4j.LoggerFactory;
  * @param source the preferred local address; null for any
  */
 public record JoinTransport(
-        SSLContext context, Function<SSLSession, @Nullable String> verifier, @Nullable InetAddress source) {
+        SSLContext context,
+        Function<SSLSession, @Nullable String> verifier,
+        @Nullable InetAddress source) {
     private static final Logger LOG = LoggerFactory.getLogger(JoinTransport.class);
     private static final int CONNECT_TIMEOUT_MILLIS = 3_000;
     private static final int READ_TIMEOUT_MILLIS = 30_000;
@@ -110,8 +112,8 @@ public record JoinTransport(
     /** Sends one request to one master, and returns the response whatever its status. */
     public Result send(HostPort master, JoinRoute route, byte[] body) throws IOException {
         try (Socket plain = connect(master, source);
-                SSLSocket socket =
-                        (SSLSocket) context.getSocketFactory().createSocket(plain, master.host(), master.port(), true)) {
+                SSLSocket socket = (SSLSocket)
+                        context.getSocketFactory().createSocket(plain, master.host(), master.port(), true)) {
             socket.setEnabledProtocols(new String[] {"TLSv1.3"});
             socket.setSoTimeout(READ_TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
@@ -122,8 +124,8 @@ public record JoinTransport(
             }
             String localAddress = NetUtil.toAddressString(plain.getLocalAddress());
             OutputStream out = socket.getOutputStream();
-            out.write(("POST " + route.path() + " HTTP/1.1\r\nHost: " + master + "\r\nConnection: close\r\nContent-Length: "
-                            + body.length + "\r\n\r\n")
+            out.write(("POST " + route.path() + " HTTP/1.1\r\nHost: " + master
+                            + "\r\nConnection: close\r\nContent-Length: " + body.length + "\r\n\r\n")
                     .getBytes(StandardCharsets.UTF_8));
             out.write(body);
             byte[] response = socket.getInputStream().readNBytes(MAX_RESPONSE_BYTES);

@@ -43,7 +43,9 @@ public record Goal(
         PeerList peers,
         String reason,
         SortedMap<String, HostPort> otherMembers,
-        EpochStamp stamp, @Nullable PreparationTask task, boolean released) {
+        EpochStamp stamp,
+        @Nullable PreparationTask task,
+        boolean released) {
 
     /** Copies the members. */
     public Goal {
@@ -76,7 +78,9 @@ public record Goal(
                 peers,
                 reason,
                 Collections.emptySortedMap(),
-                EpochStamp.NONE, null, false);
+                EpochStamp.NONE,
+                null,
+                false);
     }
 
     /** A copy with these other members. */
@@ -94,7 +98,9 @@ public record Goal(
                 peers,
                 reason,
                 members,
-                stamp, task, released);
+                stamp,
+                task,
+                released);
     }
 
     /** A copy with this stamp. */
@@ -112,7 +118,9 @@ public record Goal(
                 peers,
                 reason,
                 otherMembers,
-                newStamp, task, released);
+                newStamp,
+                task,
+                released);
     }
 
     /** A copy with this primary position. */
@@ -130,7 +138,9 @@ public record Goal(
                 peers,
                 reason,
                 otherMembers,
-                stamp, task, released);
+                stamp,
+                task,
+                released);
     }
 
     /** True if the two differ at most in the primary's position. */
@@ -161,17 +171,61 @@ public record Goal(
 
     /** A copy with this task. */
     public Goal withTask(@Nullable PreparationTask newTask) {
-        return new Goal(term, epoch, role, source, targetPosition, leaseMillis, requiredAcks, sendsAcks, primaryPosition, peers, reason, otherMembers, stamp, newTask, released);
+        return new Goal(
+                term,
+                epoch,
+                role,
+                source,
+                targetPosition,
+                leaseMillis,
+                requiredAcks,
+                sendsAcks,
+                primaryPosition,
+                peers,
+                reason,
+                otherMembers,
+                stamp,
+                newTask,
+                released);
     }
 
     /** A copy with this target position. */
     public Goal withTargetPosition(String position) {
-        return new Goal(term, epoch, role, source, position, leaseMillis, requiredAcks, sendsAcks, primaryPosition, peers, reason, otherMembers, stamp, task, released);
+        return new Goal(
+                term,
+                epoch,
+                role,
+                source,
+                position,
+                leaseMillis,
+                requiredAcks,
+                sendsAcks,
+                primaryPosition,
+                peers,
+                reason,
+                otherMembers,
+                stamp,
+                task,
+                released);
     }
 
     /** The goal of a member whose group was released at this epoch. */
     public static Goal ofRelease(long term, long epoch, @Nullable PreparationTask task) {
-        return new Goal(term, epoch, TargetRole.OBSERVE, null, "", 0, 0, false, null, PeerList.NONE, "the group is released",
-                Collections.emptySortedMap(), EpochStamp.NONE, task, true);
+        return new Goal(
+                term,
+                epoch,
+                TargetRole.OBSERVE,
+                null,
+                "",
+                0,
+                0,
+                false,
+                null,
+                PeerList.NONE,
+                "the group is released",
+                Collections.emptySortedMap(),
+                EpochStamp.NONE,
+                task,
+                true);
     }
 }

@@ -16,7 +16,12 @@ import org.jspecify.annotations.Nullable;
  * @param join the address for joining and certificate renewal; null if the master issues no certificates
  */
 public record MasterAddresses(
-        HostPort raft, HostPort agents, HostPort admin, String site, @Nullable HostPort sentinel, @Nullable HostPort join) {
+        HostPort raft,
+        HostPort agents,
+        HostPort admin,
+        String site,
+        @Nullable HostPort sentinel,
+        @Nullable HostPort join) {
 
     /**
      * Parses {@code HOST:PORT} addresses. The last three values may be empty.
@@ -39,7 +44,9 @@ public record MasterAddresses(
 
     /** Every address on which the master listens. */
     public List<HostPort> all() {
-        return Stream.of(raft, agents, admin, sentinel, join).filter(Objects::nonNull).toList();
+        return Stream.of(raft, agents, admin, sentinel, join)
+                .filter(Objects::nonNull)
+                .toList();
     }
 
     /** The distinct hosts of all addresses. */

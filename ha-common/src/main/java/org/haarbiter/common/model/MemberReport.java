@@ -38,7 +38,8 @@ public record MemberReport(
         WatchdogStatus watchdog,
         @Nullable ClusterNode node,
         List<Problem> problems,
-        Eligibility eligibility, @Nullable PreparationStatus preparation)
+        Eligibility eligibility,
+        @Nullable PreparationStatus preparation)
         implements ServerFacts {
 
     /** The {@link #priority} of a member that is promoted only as a last resort. */
@@ -51,19 +52,32 @@ public record MemberReport(
 
     /** Creates a report without the result of a task. */
     public MemberReport(
-        Identity identity,
-        ServerStatus server,
-        ReplicationStatus replication,
-        Epochs epochs,
-        AckStatus ackStatus,
-        DataStatus data,
-        int priority,
-        PeerLeaseStatus peerLeaseStatus,
-        WatchdogStatus watchdog,
-        @Nullable ClusterNode node,
-        List<Problem> problems,
-        Eligibility eligibility) {
-        this(identity, server, replication, epochs, ackStatus, data, priority, peerLeaseStatus, watchdog, node, problems, eligibility, null);
+            Identity identity,
+            ServerStatus server,
+            ReplicationStatus replication,
+            Epochs epochs,
+            AckStatus ackStatus,
+            DataStatus data,
+            int priority,
+            PeerLeaseStatus peerLeaseStatus,
+            WatchdogStatus watchdog,
+            @Nullable ClusterNode node,
+            List<Problem> problems,
+            Eligibility eligibility) {
+        this(
+                identity,
+                server,
+                replication,
+                epochs,
+                ackStatus,
+                data,
+                priority,
+                peerLeaseStatus,
+                watchdog,
+                node,
+                problems,
+                eligibility,
+                null);
     }
 
     /**
@@ -262,17 +276,34 @@ public record MemberReport(
                 watchdog,
                 node,
                 problems,
-                eligibility, preparation);
+                eligibility,
+                preparation);
     }
 
     /** A copy with this result of a task. */
     public MemberReport withPreparation(@Nullable PreparationStatus status) {
-        return new MemberReport(identity, server, replication, epochs, ackStatus, data, priority, peerLeaseStatus, watchdog, node, problems, eligibility, status);
+        return new MemberReport(
+                identity,
+                server,
+                replication,
+                epochs,
+                ackStatus,
+                data,
+                priority,
+                peerLeaseStatus,
+                watchdog,
+                node,
+                problems,
+                eligibility,
+                status);
     }
 
     /** True if the server's replication source is this address. A host name matches only while a {@link #preparation} is reported. */
     public boolean hasSource(HostPort address) {
-        return address.equals(source()) || (source() != null && preparation != null && preparation.sourceAddresses().contains(address));
+        return address.equals(source())
+                || (source() != null
+                        && preparation != null
+                        && preparation.sourceAddresses().contains(address));
     }
 
     /** A copy with other problems. */
@@ -299,7 +330,8 @@ public record MemberReport(
                 watchdog,
                 node,
                 problems,
-                eligibility, preparation);
+                eligibility,
+                preparation);
     }
 
     /** A copy with this watchdog status. */
@@ -335,7 +367,8 @@ public record MemberReport(
                 watchdog,
                 node.without(nonServingNodes),
                 newProblems,
-                eligibility, preparation);
+                eligibility,
+                preparation);
     }
 
     private MemberReport with(WatchdogStatus newWatchdog, List<Problem> newProblems, Eligibility newEligibility) {
@@ -351,6 +384,7 @@ public record MemberReport(
                 newWatchdog,
                 node,
                 newProblems,
-                newEligibility, preparation);
+                newEligibility,
+                preparation);
     }
 }

@@ -13,7 +13,12 @@ import org.haarbiter.common.model.ServerChange.Purpose;
  * @param replicas describes each replica that is connected to the server; empty if the engine cannot list them
  */
 public record PreparationStatus(
-        long taskId, Purpose purpose, List<ServerChange> changes, String error, List<HostPort> sourceAddresses, List<String> replicas) {
+        long taskId,
+        Purpose purpose,
+        List<ServerChange> changes,
+        String error,
+        List<HostPort> sourceAddresses,
+        List<String> replicas) {
 
     /** The maximum size of each list. Further changes are reported once the first ones have been applied. */
     public static final int MAX_ENTRIES = 100;

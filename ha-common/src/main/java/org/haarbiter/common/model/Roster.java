@@ -46,7 +46,9 @@ public record Roster(
 
     /** The voters' join ports. */
     public List<HostPort> joinAddresses() {
-        return masters.values().stream().flatMap(master -> Stream.ofNullable(master.join())).toList();
+        return masters.values().stream()
+                .flatMap(master -> Stream.ofNullable(master.join()))
+                .toList();
     }
 
     /** The form for files and messages: a line of comma-separated values for each fact. */

@@ -11,7 +11,8 @@ import org.haarbiter.common.model.position.PositionKind;
  */
 public record ServerVersion(int major, int minor) implements Comparable<ServerVersion> {
     /** MariaDB prefixes its version with 5.5.5 in the handshake. */
-    private static final Pattern VERSION = Pattern.compile("^(?:5\\.5\\.5-)?(\\d{1,6})(?:\\.(\\d{1,6}))?(?:\\.(\\d{1,6}))?.*");
+    private static final Pattern VERSION =
+            Pattern.compile("^(?:5\\.5\\.5-)?(\\d{1,6})(?:\\.(\\d{1,6}))?(?:\\.(\\d{1,6}))?.*");
 
     private static final Comparator<ServerVersion> ORDER =
             Comparator.comparingInt(ServerVersion::major).thenComparingInt(ServerVersion::minor);
@@ -53,7 +54,9 @@ public record ServerVersion(int major, int minor) implements Comparable<ServerVe
      * physical copy needs the same release series. Before MySQL 8.0.37 the clone plugin needs the same release.
      */
     public static boolean canRebuild(PositionKind kind, String version, String donorVersion) {
-        if ((kind != PositionKind.MYSQL_GTID && kind != PositionKind.MARIADB_GTID) || version.isEmpty() || donorVersion.isEmpty()) {
+        if ((kind != PositionKind.MYSQL_GTID && kind != PositionKind.MARIADB_GTID)
+                || version.isEmpty()
+                || donorVersion.isEmpty()) {
             return true;
         }
         return of(version).equals(of(donorVersion))

@@ -144,10 +144,13 @@ public final class MessageDecoder {
                 base.session(),
                 nonNegative("delta_response.sequence", message.getSequence()),
                 base.goal()
-                        .withPrimaryPosition(!message.hasPrimaryPosition() ? null : bounded(
-                                "delta_response.primary_position",
-                                message.getPrimaryPosition(),
-                                WireLimits.MAX_POSITION)));
+                        .withPrimaryPosition(
+                                !message.hasPrimaryPosition()
+                                        ? null
+                                        : bounded(
+                                                "delta_response.primary_position",
+                                                message.getPrimaryPosition(),
+                                                WireLimits.MAX_POSITION)));
     }
 
     private MemberReport report(MemberReportMessage message) throws WireException {
@@ -197,7 +200,8 @@ public final class MessageDecoder {
                 watchdog(message.getWatchdog()),
                 message.hasNode() ? node(kind, message.getNode()) : null,
                 identity.attributeProblems(problems("report.problems", message.getProblemsList())),
-                eligibility(identity, message.getEligibility()), message.hasPreparation() ? preparation(message.getPreparation()) : null);
+                eligibility(identity, message.getEligibility()),
+                message.hasPreparation() ? preparation(message.getPreparation()) : null);
     }
 
     /**
@@ -322,11 +326,15 @@ public final class MessageDecoder {
                 nonNegative("goal.lease_millis", message.getLeaseMillis()),
                 (int) nonNegative("goal.required_acks", message.getRequiredAcks()),
                 message.getSendsAcks(),
-                !message.hasPrimaryPosition() ? null : bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.MAX_POSITION),
+                !message.hasPrimaryPosition()
+                        ? null
+                        : bounded("goal.primary_position", message.getPrimaryPosition(), WireLimits.MAX_POSITION),
                 peers(message.getPeers()),
                 bounded("goal.reason", message.getReason(), WireLimits.MAX_TEXT),
                 otherMembers,
-                stamp("goal.stamp", message.getStamp()), message.hasTask() ? task(message.getTask()) : null, message.getReleased());
+                stamp("goal.stamp", message.getStamp()),
+                message.hasTask() ? task(message.getTask()) : null,
+                message.getReleased());
     }
 
     /**
@@ -613,6 +621,7 @@ public final class MessageDecoder {
                 return constant;
             }
         }
-        throw new WireException(field, "'" + bounded(field, name, WireLimits.MAX_NAME) + "'", "one of " + List.of(constants));
+        throw new WireException(
+                field, "'" + bounded(field, name, WireLimits.MAX_NAME) + "'", "one of " + List.of(constants));
     }
 }

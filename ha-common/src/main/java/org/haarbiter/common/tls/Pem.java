@@ -49,7 +49,8 @@ public final class Pem {
 
     /** Encodes both keys, because the JDK cannot derive the public key from the private one. */
     public static String encode(KeyPair keys) {
-        return block("PRIVATE KEY", keys.getPrivate().getEncoded()) + block("PUBLIC KEY", keys.getPublic().getEncoded());
+        return block("PRIVATE KEY", keys.getPrivate().getEncoded())
+                + block("PUBLIC KEY", keys.getPublic().getEncoded());
     }
 
     /** Reads a file with an EC key that {@link #encode(KeyPair)} has produced. */
@@ -69,6 +70,7 @@ public final class Pem {
 
     private static String block(String label, byte[] content) {
         return "-----BEGIN " + label + "-----\n"
-                + Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content) + "\n-----END " + label + "-----\n";
+                + Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(content) + "\n-----END " + label
+                + "-----\n";
     }
 }

@@ -74,7 +74,12 @@ public final class TlsContext {
     private static final List<String> KEY_ALGORITHMS = List.of("EC", "RSA", "EdDSA");
 
     /** The content of the files. */
-    private record FileContents(ByteString certificate, String key, ByteString ca, Set<BigInteger> revokedSerials, Set<String> revokedKeys) {
+    private record FileContents(
+            ByteString certificate,
+            String key,
+            ByteString ca,
+            Set<BigInteger> revokedSerials,
+            Set<String> revokedKeys) {
         static FileContents of(TlsSettings settings) {
             return new FileContents(
                     readBytes(settings.certificate()),
@@ -83,7 +88,9 @@ public final class TlsContext {
                     settings.revokedSerialsFile() == null
                             ? Set.of()
                             : RevocationList.read(settings.revokedSerialsFile()),
-                    settings.directory() == null ? Set.of() : settings.directory().roster().revokedKeys());
+                    settings.directory() == null
+                            ? Set.of()
+                            : settings.directory().roster().revokedKeys());
         }
 
         @Override
@@ -177,7 +184,9 @@ public final class TlsContext {
             for (int flight = 0; flight < 4; flight++) {
                 while (sender.wrap(ByteBuffer.allocate(0), packet.clear()).bytesProduced() > 0) {
                     receiver.unwrap(packet.flip(), plain.clear());
-                    for (Runnable task = receiver.getDelegatedTask(); task != null; task = receiver.getDelegatedTask()) {
+                    for (Runnable task = receiver.getDelegatedTask();
+                            task != null;
+                            task = receiver.getDelegatedTask()) {
                         task.run();
                     }
                 }
@@ -248,7 +257,8 @@ public final class TlsContext {
                 return subject + ", was revoked with 'hactl certificate revoke'";
             }
             for (BigInteger revoked : current.content().revokedSerials()) {
-                if (revoked.equals(certificate.getSerialNumber()) || KeyIds.inSerial(revoked).equals(keyId)) {
+                if (revoked.equals(certificate.getSerialNumber())
+                        || KeyIds.inSerial(revoked).equals(keyId)) {
                     return subject + ", is revoked in " + settings.revokedSerialsFile();
                 }
             }

@@ -60,7 +60,14 @@ public record TlsDirectory(Path path) {
 
     /** The settings that use these files, with the default identity rules; see {@link TlsSettings#readForArbiter}. */
     public TlsSettings settings(@Nullable String cluster, @Nullable Path revokedSerialsFile) {
-        return new TlsSettings(certificate(), key(), ca(), true, IdentityRules.DEFAULTS.withCluster(cluster), revokedSerialsFile, this);
+        return new TlsSettings(
+                certificate(),
+                key(),
+                ca(),
+                true,
+                IdentityRules.DEFAULTS.withCluster(cluster),
+                revokedSerialsFile,
+                this);
     }
 
     /**
@@ -113,11 +120,14 @@ public record TlsDirectory(Path path) {
      * writes it, and no other user can read it. Calls for the same file must not overlap.
      */
     public void write(Path file, String text) throws IOException {
-        PosixFileAttributes directory = Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
+        PosixFileAttributes directory =
+                Files.readAttributes(path, PosixFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
         // The owner can replace the directory with a link at any time, so root must use one descriptor throughout.
         try (DirectoryStream<Path> stream = Files.newDirectoryStream(path)) {
             SecureDirectoryStream<Path> opened = (SecureDirectoryStream<Path>) stream;
-            Object openedKey = opened.getFileAttributeView(PosixFileAttributeView.class).readAttributes().fileKey();
+            Object openedKey = opened.getFileAttributeView(PosixFileAttributeView.class)
+                    .readAttributes()
+                    .fileKey();
             if (!directory.fileKey().equals(openedKey)) {
                 throw new IOException(path + " must be a directory, and not a link to one");
             }

@@ -26,7 +26,12 @@ public record TlsSettings(
 
     /** Creates settings for files that the operator provides. */
     public TlsSettings(
-            Path certificate, Path key, Path ca, boolean verifyHost, IdentityRules rules, @Nullable Path revokedSerialsFile) {
+            Path certificate,
+            Path key,
+            Path ca,
+            boolean verifyHost,
+            IdentityRules rules,
+            @Nullable Path revokedSerialsFile) {
         this(certificate, key, ca, verifyHost, rules, revokedSerialsFile, null);
     }
 

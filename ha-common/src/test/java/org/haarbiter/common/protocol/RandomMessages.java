@@ -93,7 +93,8 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         random.nextBoolean(),
                         new ConfigSnapshot(text(20), texts(), texts()),
-                        new PriorPosition(position(kind), count(), random.nextBoolean())), random.nextBoolean() ? null : preparation());
+                        new PriorPosition(position(kind), count(), random.nextBoolean())),
+                random.nextBoolean() ? null : preparation());
     }
 
     private TreeMap<String, String> texts() {
@@ -141,7 +142,9 @@ public final class RandomMessages {
                 new PeerList(names().stream().map(n -> new Peer(n, hostPort())).toList(), random.nextBoolean()),
                 text(WireLimits.MAX_TEXT),
                 addresses(),
-                stamp(), random.nextBoolean() ? null : task(), random.nextBoolean());
+                stamp(),
+                random.nextBoolean() ? null : task(),
+                random.nextBoolean());
     }
 
     private EpochStamp stamp() {
@@ -218,13 +221,23 @@ public final class RandomMessages {
     }
 
     private PreparationTask task() {
-        return new PreparationTask(random.nextInt(1_000), oneOf(Purpose.values()), oneOf(Action.values()), random.nextInt(5), "process-" + random.nextInt());
+        return new PreparationTask(
+                random.nextInt(1_000),
+                oneOf(Purpose.values()),
+                oneOf(Action.values()),
+                random.nextInt(5),
+                "process-" + random.nextInt());
     }
 
     private PreparationStatus preparation() {
-        return new PreparationStatus(random.nextInt(1_000), oneOf(Purpose.values()),
-                List.of(new ServerChange("sync_binlog", "0", "1", oneOf(Method.values()), random.nextInt(5), "A reason.")),
-                "error " + random.nextInt(), List.of(new HostPort("10.0.0.1", 3306)), List.of("10.0.0.2:3306"));
+        return new PreparationStatus(
+                random.nextInt(1_000),
+                oneOf(Purpose.values()),
+                List.of(new ServerChange(
+                        "sync_binlog", "0", "1", oneOf(Method.values()), random.nextInt(5), "A reason.")),
+                "error " + random.nextInt(),
+                List.of(new HostPort("10.0.0.1", 3306)),
+                List.of("10.0.0.2:3306"));
     }
 
     private <T> T oneOf(T[] values) {

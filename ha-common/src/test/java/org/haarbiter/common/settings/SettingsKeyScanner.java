@@ -156,7 +156,10 @@ public final class SettingsKeyScanner {
                         .forEach((other, spec) -> keys.merge(
                                 other,
                                 new Key(spec),
-                                (before, current) -> before.spec().isGeneric() && !current.spec().equals(SECTION) ? current : before));
+                                (before, current) -> before.spec().isGeneric()
+                                                && !current.spec().equals(SECTION)
+                                        ? current
+                                        : before));
             }
         }
         Set<String> allKeys = new LinkedHashSet<>(known);

@@ -21,13 +21,14 @@ class TlsDirectoryTest {
         Path victim = Files.createDirectory(directory.resolve("victim"));
         Path moved = directory.resolve("moved");
         // Wins the race every time: the file's name is first used after the directory has been checked.
-        Path racing = (Path) Proxy.newProxyInstance(getClass().getClassLoader(), new Class<?>[] {Path.class}, (proxy, method, arguments) -> {
-            if (!Files.exists(moved)) {
-                Files.move(files.path(), moved);
-                Files.createSymbolicLink(files.path(), victim);
-            }
-            return method.invoke(files.rosterFile(), arguments);
-        });
+        Path racing = (Path) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {Path.class}, (proxy, method, arguments) -> {
+                    if (!Files.exists(moved)) {
+                        Files.move(files.path(), moved);
+                        Files.createSymbolicLink(files.path(), victim);
+                    }
+                    return method.invoke(files.rosterFile(), arguments);
+                });
         files.write(racing, "text");
         assertThat(moved.resolve("roster")).hasContent("text");
         assertThatThrownBy(() -> files.write(files.ca(), "text")).hasMessageContaining("not a link");

@@ -147,5 +147,6 @@ public interface AdminBackend {
      *
      * @param plan {@code adopt} or {@code release} for the plan of that command; null for the progress of the latest one
      */
-    record TransitionQuery(String group, @Nullable String plan, boolean noSwitchover, boolean ignoreUnmanagedReplicas) {}
+    record TransitionQuery(
+            String group, @Nullable String plan, boolean noSwitchover, boolean ignoreUnmanagedReplicas) {}
 }

@@ -162,16 +162,22 @@ final class GroupProblemFinder {
         Transition transition = snapshot.state().runningTransition(name);
         if (transition != null) {
             String command = "'hactl " + Transition.command(transition.purpose()) + " " + name + "'";
-            boolean unprotected = group == null || group.maintenance().overrides().acksSuspended();
+            boolean unprotected =
+                    group == null || group.maintenance().overrides().acksSuspended();
             problems.add(Problem.warning(
                     ProblemCode.TRANSITION_IN_PROGRESS,
-                    Problem.withPeriod(command + " is in progress" + (unprotected ? ", and the group is not protected: " : ": ")
-                            + TransitionViewBuilder.progress(snapshot).message()),
+                    Problem.withPeriod(
+                            command + " is in progress" + (unprotected ? ", and the group is not protected: " : ": ")
+                                    + TransitionViewBuilder.progress(snapshot).message()),
                     "If it does not advance, fix the cause and repeat " + command + "."));
         }
         if (group == null) {
             if (AdoptionRule.isObserved(snapshot)) {
-                problems.add(ObservationRule.remedy(snapshot).problem(ProblemCode.GROUP_OBSERVED, Severity.WARNING, "The group is only observed: there is no automatic failover."));
+                problems.add(ObservationRule.remedy(snapshot)
+                        .problem(
+                                ProblemCode.GROUP_OBSERVED,
+                                Severity.WARNING,
+                                "The group is only observed: there is no automatic failover."));
             } else if (blocking != null && transition == null) {
                 problems.add(blockedProblem(ProblemCode.GROUP_NOT_ADOPTED, "Automatic failover is off: ", blocking));
             }

@@ -74,7 +74,8 @@ final class GroupViewBuilder {
 
     GroupSummary summary() {
         String primary = observed.primary();
-        Optional<MemberView> primaryView = members.stream().filter(member -> member.name().equals(primary)).findFirst();
+        Optional<MemberView> primaryView =
+                members.stream().filter(member -> member.name().equals(primary)).findFirst();
         long lag = -1;
         for (MemberView member : members) {
             if (member.role().equals("replica")) {
@@ -239,9 +240,9 @@ final class GroupViewBuilder {
                         Views.label(policy.onNoSyncReplica()),
                         (long) policy.priority(),
                         Views.label(policy.drills()),
- policy.promotion().sitePolicy().label(),
- policy.promotion().catchUpTimeoutMillis(),
- policy.promotion().priorities()),
+                        policy.promotion().sitePolicy().label(),
+                        policy.promotion().catchUpTimeoutMillis(),
+                        policy.promotion().priorities()),
                 classes);
     }
 

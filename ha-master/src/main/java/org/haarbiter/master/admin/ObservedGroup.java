@@ -187,7 +187,8 @@ final class ObservedGroup {
     String role(String member, @Nullable Member recorded) {
         ReceivedReport lastReport = reports.get(member);
         if (group == null && lastReport != null && !primary().isEmpty()) {
-            boolean replicates = lastReport.report().source() != null || lastReport.report().receiving();
+            boolean replicates =
+                    lastReport.report().source() != null || lastReport.report().receiving();
             return member.equals(primary()) ? "primary" : replicates ? "replica" : "none";
         }
         if (group == null || recorded == null) {

@@ -58,8 +58,11 @@ final class RouteTable {
     private static final QueryParameter TARGET =
             QueryParameter.text("to", "The member to promote. The default is the best candidate.");
     private static final QueryParameter PLAN = QueryParameter.choice(
-            "plan", List.of("none", "adopt", "release"), "Return the plan of this command instead of the progress. Repeat the request while the state is `planning`.");
-    private static final QueryParameter NO_SWITCHOVER = QueryParameter.flag("noSwitchover", "Plan to keep the current primary.");
+            "plan",
+            List.of("none", "adopt", "release"),
+            "Return the plan of this command instead of the progress. Repeat the request while the state is `planning`.");
+    private static final QueryParameter NO_SWITCHOVER =
+            QueryParameter.flag("noSwitchover", "Plan to keep the current primary.");
     private static final QueryParameter IGNORE_UNMANAGED =
             QueryParameter.flag("ignoreUnmanagedReplicas", "Plan an adoption although some replicas have no agent.");
     private static final QueryParameter VERIFY = QueryParameter.flag(
@@ -105,7 +108,10 @@ final class RouteTable {
                     TransitionView.class,
                     "Returns the progress of a group's adoption or release, or the plan for one.",
                     (backend, call) -> backend.transition(new AdminBackend.TransitionQuery(
-                            call.name(), "none".equals(call.text(PLAN)) ? null : call.text(PLAN), call.flag(NO_SWITCHOVER), call.flag(IGNORE_UNMANAGED))),
+                            call.name(),
+                            "none".equals(call.text(PLAN)) ? null : call.text(PLAN),
+                            call.flag(NO_SWITCHOVER),
+                            call.flag(IGNORE_UNMANAGED))),
                     PLAN,
                     NO_SWITCHOVER,
                     IGNORE_UNMANAGED),

@@ -37,12 +37,19 @@ final class TransitionViewBuilder {
             state = next.blocked() ? "blocked" : "running";
             message = next.entry() == null ? next.message() : message;
         }
-        return new TransitionView(snapshot.name(), Transition.command(transition.purpose()), state, message,
-                changes(TransitionMembers.of(snapshot, transition)), List.of(), List.of());
+        return new TransitionView(
+                snapshot.name(),
+                Transition.command(transition.purpose()),
+                state,
+                message,
+                changes(TransitionMembers.of(snapshot, transition)),
+                List.of(),
+                List.of());
     }
 
     static TransitionView plan(GroupSnapshot snapshot, Purpose purpose, boolean noSwitchover, boolean ignoreUnmanaged) {
-        TransitionCommands.Assessment assessment = TransitionCommands.assess(snapshot, purpose, noSwitchover, ignoreUnmanaged);
+        TransitionCommands.Assessment assessment =
+                TransitionCommands.assess(snapshot, purpose, noSwitchover, ignoreUnmanaged);
         TransitionMembers members = assessment.members();
         Transition running = snapshot.state().runningTransition(snapshot.name());
         List<String> steps = new ArrayList<>();
@@ -50,7 +57,8 @@ final class TransitionViewBuilder {
         if (running != null) {
             steps.add((running.purpose() == purpose ? "Resume" : "Cancel and undo") + " the " + label(running.purpose())
                     + " that is in progress (" + progress(snapshot).message() + ").");
-            notices.add("Replicas may be restarted" + (noSwitchover ? "." : ", and a switchover may move the primary."));
+            notices.add(
+                    "Replicas may be restarted" + (noSwitchover ? "." : ", and a switchover may move the primary."));
         } else if (assessment.state() == TransitionCommands.State.READY) {
             if (purpose == Purpose.ADOPTION) {
                 describeAdoption(snapshot, members, noSwitchover, steps, notices);
@@ -59,19 +67,34 @@ final class TransitionViewBuilder {
             }
             if (!members.needing(Method.RESTART).isEmpty()) {
                 notices.add("A restart disconnects the clients that read from that server."
-                        + (members.names().size() == 2 ? " While the only replica restarts, commits do not wait for it, and no failover is possible." : ""));
+                        + (members.names().size() == 2
+                                ? " While the only replica restarts, commits do not wait for it, and no failover is possible."
+                                : ""));
             }
         }
         Transition last = snapshot.state().transitions().get(snapshot.name());
         if (last != null && purpose == Purpose.RELEASE && snapshot.group() == null) {
             last.request().members().stream()
                     .filter(member -> !members.names().contains(member))
-                    .forEach(member -> notices.add(member + " is left out, because its agent does not report. Repeat the release when it is back."));
+                    .forEach(member -> notices.add(member
+                            + " is left out, because its agent does not report. Repeat the release when it is back."));
         }
-        return new TransitionView(snapshot.name(), Transition.command(purpose), label(assessment.state()), assessment.message(), changes(members), steps, notices);
+        return new TransitionView(
+                snapshot.name(),
+                Transition.command(purpose),
+                label(assessment.state()),
+                assessment.message(),
+                changes(members),
+                steps,
+                notices);
     }
 
-    private static void describeAdoption(GroupSnapshot snapshot, TransitionMembers members, boolean noSwitchover, List<String> steps, List<String> notices) {
+    private static void describeAdoption(
+            GroupSnapshot snapshot,
+            TransitionMembers members,
+            boolean noSwitchover,
+            List<String> steps,
+            List<String> notices) {
         String primary = members.primary();
         SortedSet<String> restarts = members.needing(Method.RESTART);
         boolean restartPrimary = restarts.remove(primary);
@@ -82,18 +105,30 @@ final class TransitionViewBuilder {
             steps.add("Start managing the group, with " + primary + " as its primary.");
             PositionKind kind = members.report(primary).positionKind();
             Policy policy = snapshot.policyOnAdoption(kind);
-            notices.add(policy.durability() == Durability.LOSSLESS && kind.maxRequiredAcks() > 0
-                    ? "Semi-synchronous replication is turned on without a timeout: each commit waits for a round trip to a replica. Without any replica, writes block "
-                            + (policy.onNoSyncReplica() == NoSyncReplicaPolicy.DEGRADE
-                                    ? "for " + snapshot.timeouts().waits().syncReplicaTimeoutMillis() + " ms." : "until one returns.")
-                    : "The durability is " + policy.describe(kind) + ".");
-            notices.add("Servers start read-only, and only their agents enable writes. No other tool may fail this group over.");
-            if (!restarts.isEmpty() && kind.maxRequiredAcks() > 0 && members.report(primary).syncReplicas() == 1) {
-                notices.add(primary + " has only one semi-sync replica. While that restarts, commits may wait for the current semi-sync timeout.");
+            notices.add(
+                    policy.durability() == Durability.LOSSLESS && kind.maxRequiredAcks() > 0
+                            ? "Semi-synchronous replication is turned on without a timeout: each commit waits for a round trip to a replica. Without any replica, writes block "
+                                    + (policy.onNoSyncReplica() == NoSyncReplicaPolicy.DEGRADE
+                                            ? "for "
+                                                    + snapshot.timeouts()
+                                                            .waits()
+                                                            .syncReplicaTimeoutMillis() + " ms."
+                                            : "until one returns.")
+                            : "The durability is " + policy.describe(kind) + ".");
+            notices.add(
+                    "Servers start read-only, and only their agents enable writes. No other tool may fail this group over.");
+            if (!restarts.isEmpty()
+                    && kind.maxRequiredAcks() > 0
+                    && members.report(primary).syncReplicas() == 1) {
+                notices.add(
+                        primary
+                                + " has only one semi-sync replica. While that restarts, commits may wait for the current semi-sync timeout.");
             }
         }
         if (restartPrimary && noSwitchover) {
-            notices.add(primary + " stays the primary, and is not restarted. Repeat the command without --no-switchover to finish.");
+            notices.add(
+                    primary
+                            + " stays the primary, and is not restarted. Repeat the command without --no-switchover to finish.");
         } else if (restartPrimary) {
             steps.add("Switch over to the best replica.");
             steps.add("Restart " + primary + ", which then becomes a replica.");
@@ -101,14 +136,20 @@ final class TransitionViewBuilder {
         }
     }
 
-    private static void describeRelease(GroupSnapshot snapshot, TransitionMembers members, boolean noSwitchover, List<String> steps, List<String> notices) {
+    private static void describeRelease(
+            GroupSnapshot snapshot,
+            TransitionMembers members,
+            boolean noSwitchover,
+            List<String> steps,
+            List<String> notices) {
         String primary = members.primary();
         boolean managed = snapshot.group() != null;
         String target = managed && !noSwitchover ? members.primaryAfterRelease() : primary;
         SortedSet<String> restarts = members.needing(Method.RESTART);
         boolean restartTarget = restarts.remove(target) && managed && !noSwitchover;
         if (restartTarget) {
-            steps.add((target.equals(primary) ? "Switch over to the best replica, and restart " : "Restart ") + target + ".");
+            steps.add((target.equals(primary) ? "Switch over to the best replica, and restart " : "Restart ") + target
+                    + ".");
         }
         if (restartTarget || !target.equals(primary)) {
             steps.add("Switch over to " + target + ".");
@@ -120,11 +161,13 @@ final class TransitionViewBuilder {
             steps.add("Stop managing the group, with " + target + " as its primary.");
             notices.add("The group no longer fails over.");
             if (snapshot.adopted().dns().publishedEpoch() > 0) {
-                notices.add("Its DNS names keep resolving to " + target + ", whatever happens to it, until you run 'hactl group forget "
-                    + snapshot.name() + " --reason ...'.");
+                notices.add("Its DNS names keep resolving to " + target
+                        + ", whatever happens to it, until you run 'hactl group forget " + snapshot.name()
+                        + " --reason ...'.");
             }
             if (adoption != null && !adoption.originalPrimary().equals(target)) {
-                notices.add("The servers' own configuration files date from when " + adoption.originalPrimary() + " was the primary. Update them before the next restart.");
+                notices.add("The servers' own configuration files date from when " + adoption.originalPrimary()
+                        + " was the primary. Update them before the next restart.");
             }
         }
         addStep(steps, "Restore the online settings on ", members.needing(Method.ONLINE));
@@ -132,7 +175,8 @@ final class TransitionViewBuilder {
     }
 
     private static String switchoverNotice(TransitionMembers members) {
-        return "The switchover pauses writes briefly and moves the primary: clients that connect to " + members.report(members.primary()).address()
+        return "The switchover pauses writes briefly and moves the primary: clients that connect to "
+                + members.report(members.primary()).address()
                 + " directly can then no longer write. If there are any, use --no-switchover.";
     }
 
@@ -145,11 +189,13 @@ final class TransitionViewBuilder {
     private static List<TransitionView.PendingChange> changes(TransitionMembers members) {
         Map<ServerChange, List<String>> byChange = new LinkedHashMap<>();
         for (String member : members.names()) {
-            members.changes(member).forEach(change -> byChange.computeIfAbsent(change, key -> new ArrayList<>()).add(member));
+            members.changes(member)
+                    .forEach(change -> byChange.computeIfAbsent(change, key -> new ArrayList<>())
+                            .add(member));
         }
         List<TransitionView.PendingChange> changes = new ArrayList<>();
-        byChange.forEach((change, names) -> changes.add(
-                new TransitionView.PendingChange(names, change.setting(), change.current(), change.desired(), label(change.method()), change.reason())));
+        byChange.forEach((change, names) -> changes.add(new TransitionView.PendingChange(
+                names, change.setting(), change.current(), change.desired(), label(change.method()), change.reason())));
         return changes;
     }
 

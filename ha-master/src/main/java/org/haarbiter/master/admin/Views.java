@@ -134,7 +134,8 @@ public final class Views {
     }
 
     /** See {@link AdminBackend#transition}. */
-    public static TransitionView transition(Arbiter arbiter, AdminBackend.TransitionQuery query, long nowNanos, long timestampMillis)
+    public static TransitionView transition(
+            Arbiter arbiter, AdminBackend.TransitionQuery query, long nowNanos, long timestampMillis)
             throws AdminException {
         // A group that was just released is unknown until its agents report again.
         if (!arbiter.state().transitions().containsKey(query.group())) {

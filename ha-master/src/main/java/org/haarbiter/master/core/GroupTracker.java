@@ -45,6 +45,7 @@ final class GroupTracker {
 
     /** How long agents keep reporting a plan after an operator last asked for it. */
     private static final long PREVIEW_NANOS = Timeouts.nanos(10_000);
+
     private final String name;
     private final Timeouts timeouts;
     private final long heartbeatTimeoutNanos;
@@ -489,7 +490,8 @@ final class GroupTracker {
         pending = entry;
         // Until the entry is committed, the goals would still make the outdated primary a second writer.
         boolean outdated = adopted != null && epochs.hasUnmanagedWriter(adopted);
-        if (!outdated && (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted)) {
+        if (!outdated
+                && (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted)) {
             epochs.confirm();
         }
         backoff.reset();

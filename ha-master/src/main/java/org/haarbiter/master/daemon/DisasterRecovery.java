@@ -122,9 +122,7 @@ final class DisasterRecovery {
     }
 
     private List<HostPort> masters() {
-        return settings.masters().values().stream()
-                .map(MasterAddresses::raft)
-                .toList();
+        return settings.masters().values().stream().map(MasterAddresses::raft).toList();
     }
 
     private void requireOthersStopped(OfflineLog log) throws IOException {

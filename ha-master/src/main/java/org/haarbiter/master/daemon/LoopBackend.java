@@ -293,7 +293,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<TransitionView> transition(TransitionQuery query) {
-        return runQuery(false, (arbiter, masterInfo, now, timestampMillis) -> Views.transition(arbiter, query, now, timestampMillis));
+        return runQuery(
+                false,
+                (arbiter, masterInfo, now, timestampMillis) -> Views.transition(arbiter, query, now, timestampMillis));
     }
 
     @Override
@@ -436,11 +438,15 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     public CompletableFuture<EnrollmentsView> enrollments(boolean local) {
         JoinServer joinServer = node.joinServer();
         if (joinServer == null) {
-            return CompletableFuture.failedFuture(new AdminException(
-                    AdminException.Kind.NOT_FOUND,
-                    "this master issues no certificates (it must be set up with 'ha-master init' or 'ha-master join')"));
+            return CompletableFuture.failedFuture(
+                    new AdminException(
+                            AdminException.Kind.NOT_FOUND,
+                            "this master issues no certificates (it must be set up with 'ha-master init' or 'ha-master join')"));
         }
-        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> arbiter.state().enrollments())
+        return runQuery(
+                        local,
+                        (arbiter, masterInfo, now, timestampMillis) ->
+                                arbiter.state().enrollments())
                 .thenApplyAsync(joinServer::view, viewExecutor);
     }
 
@@ -503,8 +509,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     private AdminException notLeader(@Nullable HostPort leader) {
-        MasterAddresses addresses =
-                leader == null ? null : node.settings().masters().get(node.settings().nameOf(leader));
+        MasterAddresses addresses = leader == null
+                ? null
+                : node.settings().masters().get(node.settings().nameOf(leader));
         return AdminException.notLeader(addresses == null ? null : addresses.admin());
     }
 

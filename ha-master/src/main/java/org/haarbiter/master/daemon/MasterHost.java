@@ -93,7 +93,10 @@ record MasterHost(@Nullable Path directory) {
     }
 
     private static void writeYaml(Path file, Map<String, Object> content) throws IOException {
-        String yaml = new Dump(DumpSettings.builder().setDefaultFlowStyle(FlowStyle.BLOCK).build()).dumpToString(content);
+        String yaml = new Dump(DumpSettings.builder()
+                        .setDefaultFlowStyle(FlowStyle.BLOCK)
+                        .build())
+                .dumpToString(content);
         Files.deleteIfExists(file);
         Files.writeString(
                 file,
@@ -104,7 +107,8 @@ record MasterHost(@Nullable Path directory) {
     }
 
     /** Enables and starts the unit, and waits until the master is ready. With a directory, only prints the commands. */
-    void start(String name, BooleanSupplier ready, PrintWriter out) throws IOException, InterruptedException, JoinException {
+    void start(String name, BooleanSupplier ready, PrintWriter out)
+            throws IOException, InterruptedException, JoinException {
         if (directory != null) {
             out.println("Master " + name + " is set up. Start it, and point hactl at it:\n");
             out.println("  ha-master --config " + settingsFile());
@@ -112,13 +116,18 @@ record MasterHost(@Nullable Path directory) {
             return;
         }
         String advice = "; see 'journalctl -u ha-master', then run this command again";
-        if (new ProcessBuilder("systemctl", "enable", "--now", "--quiet", "ha-master").inheritIO().start().waitFor() != 0) {
+        if (new ProcessBuilder("systemctl", "enable", "--now", "--quiet", "ha-master")
+                        .inheritIO()
+                        .start()
+                        .waitFor()
+                != 0) {
             throw new JoinException("ha-master.service does not start" + advice);
         }
         long deadlineNanos = System.nanoTime() + START_TIMEOUT.toNanos();
         while (!ready.getAsBoolean()) {
             if (System.nanoTime() - deadlineNanos > 0) {
-                throw new JoinException("the master is not in a quorum after " + START_TIMEOUT.toSeconds() + " s" + advice);
+                throw new JoinException(
+                        "the master is not in a quorum after " + START_TIMEOUT.toSeconds() + " s" + advice);
             }
             Thread.sleep(POLL_MILLIS);
         }

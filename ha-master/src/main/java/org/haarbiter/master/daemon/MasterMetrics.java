@@ -332,7 +332,8 @@ final class MasterMetrics {
         int observed = 0;
         SortedSet<String> names = arbiter.groups();
         for (String name : names) {
-            if (arbiter.state().group(name) == null && AdoptionRule.isObserved(arbiter.snapshot(name, nowNanos, timestampMillis))) {
+            if (arbiter.state().group(name) == null
+                    && AdoptionRule.isObserved(arbiter.snapshot(name, nowNanos, timestampMillis))) {
                 observed++;
                 // A released group must not keep its last values, which alerts use.
                 writable.remove(name);

@@ -228,7 +228,10 @@ public final class MasterNode implements AutoCloseable {
                 : new SentinelServer(sentinelSettings, sentinelGroups, log::catchUp);
         this.admission = new AgentAdmission(settings, tls, loop);
         this.descriptors = new DescriptorBudget(
-                DescriptorBudget.processLimit(), admission.limits(), sentinel == null ? null : sentinel.limits(), tlsDirectory != null);
+                DescriptorBudget.processLimit(),
+                admission.limits(),
+                sentinel == null ? null : sentinel.limits(),
+                tlsDirectory != null);
         registry.register(new RejectionMetrics(this::connectionLimits));
     }
 

@@ -487,7 +487,11 @@ public record MasterSettings(
                 String.valueOf(problem));
         PromotionPolicy promotion = new PromotionPolicy(
                 root.oneOf("site-policy", PromotionPolicy.DEFAULT.sitePolicy()),
-                root.longAt("catch-up-timeout-millis", PromotionPolicy.DEFAULT.catchUpTimeoutMillis(), 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS),
+                root.longAt(
+                        "catch-up-timeout-millis",
+                        PromotionPolicy.DEFAULT.catchUpTimeoutMillis(),
+                        0,
+                        PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS),
                 PromotionPolicy.DEFAULT.priorities());
         return new DefaultPolicies(
                 defaults.withPromotion(promotion),

@@ -66,7 +66,10 @@ import picocli.CommandLine.Parameters;
 abstract class MasterSetup implements Callable<Integer> {
     private static final int DNS_PORT = 53;
 
-    @Option(names = "--address", paramLabel = "HOST", description = "Where other hosts reach this one. Default: detected.")
+    @Option(
+            names = "--address",
+            paramLabel = "HOST",
+            description = "Where other hosts reach this one. Default: detected.")
     @Nullable
     String address;
 
@@ -89,7 +92,10 @@ abstract class MasterSetup implements Callable<Integer> {
     @Nullable
     CompanyCa company;
 
-    @Option(names = {"-h", "--help"}, usageHelp = true, description = "Show this help.")
+    @Option(
+            names = {"-h", "--help"},
+            usageHelp = true,
+            description = "Show this help.")
     boolean help;
 
     final PrintWriter out;
@@ -100,7 +106,8 @@ abstract class MasterSetup implements Callable<Integer> {
                 names = "--intermediate",
                 required = true,
                 paramLabel = "FILE",
-                description = "An intermediate CA from your company CA, followed by its issuers including the root (PEM).")
+                description =
+                        "An intermediate CA from your company CA, followed by its issuers including the root (PEM).")
         Path chainFile = Path.of("");
 
         @Option(names = "--intermediate-key", required = true, paramLabel = "FILE", description = "Its key (PKCS #8).")
@@ -116,7 +123,9 @@ abstract class MasterSetup implements Callable<Integer> {
                     "a CA certificate, followed by its issuers including the root");
             List<X509Certificate> chain = all.subList(0, all.size() - 1);
             ca.files().write(ca.files().ca(), Pem.encode(all.subList(chain.size(), all.size())));
-            String error = TlsContext.load(new TlsSettings(chainFile, keyFile, ca.files().ca(), true)).validationError(chain);
+            String error = TlsContext.load(
+                            new TlsSettings(chainFile, keyFile, ca.files().ca(), true))
+                    .validationError(chain);
             require(error == null, "--intermediate", chainFile, "a valid chain, but " + error);
             ca.files().write(ca.intermediateKey(), OwnerOnlyFile.read(keyFile));
             ca.files().write(ca.intermediateFile(), Pem.encode(chain));
@@ -160,13 +169,15 @@ abstract class MasterSetup implements Callable<Integer> {
     abstract Path create(MasterHost host) throws IOException, GeneralSecurityException, JoinException;
 
     /** Starts the master and prints the next steps. */
-    abstract void finish(MasterHost host, MasterSettings settings) throws IOException, InterruptedException, JoinException;
+    abstract void finish(MasterHost host, MasterSettings settings)
+            throws IOException, InterruptedException, JoinException;
 
     @Override
     public final Integer call() throws IOException, GeneralSecurityException, InterruptedException, JoinException {
         requireName("--name", name);
         requireName("--site", site);
-        MasterHost host = new MasterHost(directory == null ? null : directory.toAbsolutePath().normalize());
+        MasterHost host = new MasterHost(
+                directory == null ? null : directory.toAbsolutePath().normalize());
         host.check();
         if (Files.exists(host.settingsFile())) {
             checkExisting(host);
@@ -181,7 +192,8 @@ abstract class MasterSetup implements Callable<Integer> {
             // An earlier attempt may have used another name.
             Files.deleteIfExists(host.tls().certificate());
             Files.deleteIfExists(host.tls().clientCertificate());
-            authority(host, settings.clusterId()).renewLocalCertificates(settings.name(), settings.self().hosts());
+            authority(host, settings.clusterId())
+                    .renewLocalCertificates(settings.name(), settings.self().hosts());
             Files.move(staged, host.settingsFile(), StandardCopyOption.ATOMIC_MOVE);
         }
         host.configureClient(out);
@@ -190,10 +202,11 @@ abstract class MasterSetup implements Callable<Integer> {
     }
 
     private void checkExisting(MasterHost host) throws JoinException {
-        MasterSettings existing = Files.exists(host.tls().certificate()) ? MasterSettings.read(host.settingsFile()) : null;
+        MasterSettings existing =
+                Files.exists(host.tls().certificate()) ? MasterSettings.read(host.settingsFile()) : null;
         if (existing == null || !host.tls().equals(existing.tlsDirectory())) {
-            throw new JoinException(host.settingsFile() + " exists, but has no CA in " + host.tls().path()
-                    + "; to set up a new master, move the file away");
+            throw new JoinException(host.settingsFile() + " exists, but has no CA in "
+                    + host.tls().path() + "; to set up a new master, move the file away");
         }
         requireUnchanged("--name", name, existing.name());
         requireUnchanged("--address", address, existing.self().raft().host());
@@ -230,24 +243,32 @@ abstract class MasterSetup implements Callable<Integer> {
         }
         String ownName = name != null
                 ? name
-                : Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0).replaceFirst("\\..*", "");
+                : Files.readAllLines(Path.of("/proc/sys/kernel/hostname"))
+                        .get(0)
+                        .replaceFirst("\\..*", "");
         settings.put("name", ownName);
         settings.put("masters", Map.of(ownName, self));
         settings.put("data-directory", host.stateDirectory().resolve("raft").toString());
         settings.put("audit-file", host.stateDirectory().resolve("audit.jsonl").toString());
         section(settings, "tls").put("directory", host.tls().path().toString());
-        if (settings.containsKey("dns") && "embedded".equals(section(settings, "dns").get("provider"))) {
+        if (settings.containsKey("dns")
+                && "embedded".equals(section(settings, "dns").get("provider"))) {
             String ip = NetUtil.toAddressString(local);
             Map<String, Object> dns = section(settings, "dns");
             dns.putIfAbsent("name-servers", Map.of(ZoneBuilder.ALL_MASTERS, ip));
             Map<String, Object> server = section(dns, "server");
             List<?> leaderListens = server.get("listen") instanceof List<?> list ? list : List.of();
             String listen = freeAddress(
-                    ip, leaderListens.isEmpty() ? DNS_PORT : HostPort.parse(leaderListens.get(0).toString()).port());
+                    ip,
+                    leaderListens.isEmpty()
+                            ? DNS_PORT
+                            : HostPort.parse(leaderListens.get(0).toString()).port());
             server.put("listen", List.of(listen));
             List<Object> verified = new ArrayList<>(List.of(listen));
             if (dns.get("authoritative-servers") instanceof List<?> others) {
-                others.stream().filter(other -> !leaderListens.contains(other) && !other.equals(listen)).forEach(verified::add);
+                others.stream()
+                        .filter(other -> !leaderListens.contains(other) && !other.equals(listen))
+                        .forEach(verified::add);
             }
             dns.put("authoritative-servers", verified);
         }
@@ -310,12 +331,20 @@ abstract class MasterSetup implements Callable<Integer> {
         }
     }
 
-    @Command(description = "Creates an arbiter cluster with one master and a CA, starts it, and configures hactl for root.")
+    @Command(
+            description =
+                    "Creates an arbiter cluster with one master and a CA, starts it, and configures hactl for root.")
     private static final class Init extends MasterSetup {
-        @Option(names = "--group", paramLabel = "GROUP", description = "Print the 'ha-agent join' command for this group.")
+        @Option(
+                names = "--group",
+                paramLabel = "GROUP",
+                description = "Print the 'ha-agent join' command for this group.")
         private @Nullable String group;
 
-        @Option(names = "--dns-zone", paramLabel = "ZONE", description = "Serve this zone with the embedded DNS server.")
+        @Option(
+                names = "--dns-zone",
+                paramLabel = "ZONE",
+                description = "Serve this zone with the embedded DNS server.")
         private @Nullable String zone;
 
         @Option(names = "--cluster-id", paramLabel = "ID", description = "The arbiter cluster's ID. Default: random.")
@@ -339,10 +368,19 @@ abstract class MasterSetup implements Callable<Integer> {
                     "--cluster-id",
                     clusterId,
                     "1 to 50 letters, digits or inner hyphens");
-            require(zone == null || zone.matches("([a-z0-9-]{1,63}+\\.?)+"), "--dns-zone", zone, "a domain name in lower case");
+            require(
+                    zone == null || zone.matches("([a-z0-9-]{1,63}+\\.?)+"),
+                    "--dns-zone",
+                    zone,
+                    "a domain name in lower case");
             if (timing != null) {
-                Timing chosen = SettingsReader.text("--timing", "profile: " + timing).read(Timing::read);
-                require(existing == null || existing.timing().equals(chosen), "--timing", timing, "as in the existing settings");
+                Timing chosen =
+                        SettingsReader.text("--timing", "profile: " + timing).read(Timing::read);
+                require(
+                        existing == null || existing.timing().equals(chosen),
+                        "--timing",
+                        timing,
+                        "as in the existing settings");
             }
             if (existing != null) {
                 requireUnchanged("--cluster-id", clusterId, existing.clusterId());
@@ -366,7 +404,13 @@ abstract class MasterSetup implements Callable<Integer> {
             if (zone != null) {
                 settings.put(
                         "dns",
-                        new TreeMap<>(Map.of("provider", "embedded", "zone", zone, "server", Map.of("zones", Map.of(zone, Map.of())))));
+                        new TreeMap<>(Map.of(
+                                "provider",
+                                "embedded",
+                                "zone",
+                                zone,
+                                "server",
+                                Map.of("zones", Map.of(zone, Map.of())))));
             }
             Path staged = stage(host, settings, address != null ? address : detectAddress());
             if (company != null) {
@@ -383,7 +427,8 @@ abstract class MasterSetup implements Callable<Integer> {
         private static String detectAddress() throws IOException, JoinException {
             List<String> candidates = NetworkInterface.networkInterfaces()
                     .flatMap(NetworkInterface::inetAddresses)
-                    .filter(each -> each instanceof Inet4Address && !each.isLoopbackAddress() && !each.isLinkLocalAddress())
+                    .filter(each ->
+                            each instanceof Inet4Address && !each.isLoopbackAddress() && !each.isLinkLocalAddress())
                     .map(InetAddress::getHostAddress)
                     .toList();
             if (candidates.size() == 1) {
@@ -394,7 +439,8 @@ abstract class MasterSetup implements Callable<Integer> {
                 socket.connect(new InetSocketAddress("203.0.113.1", DNS_PORT));
                 return socket.getLocalAddress().getHostAddress();
             } catch (IOException e) {
-                throw new JoinException("cannot choose this host's address among " + candidates + "; give --address", e);
+                throw new JoinException(
+                        "cannot choose this host's address among " + candidates + "; give --address", e);
             }
         }
 
@@ -413,12 +459,15 @@ abstract class MasterSetup implements Callable<Integer> {
                 host.tls().write(ca.initialTokenFile(), Base64.getEncoder().encodeToString(message.toByteArray()));
             }
             host.start(
-                    settings.name(), () -> Files.exists(host.tls().rosterFile()) && !Files.exists(ca.initialTokenFile()), out);
+                    settings.name(),
+                    () -> Files.exists(host.tls().rosterFile()) && !Files.exists(ca.initialTokenFile()),
+                    out);
             if (group != null) {
                 out.println("\nWithin an hour, run this as root on each database host of " + group + ":\n");
                 out.println("  ha-agent join " + settings.self().join() + " --token " + token.text());
             }
-            out.println("\nTo add a group, run 'hactl token create GROUP'; to add masters, 'hactl token create --master'.");
+            out.println(
+                    "\nTo add a group, run 'hactl token create GROUP'; to add masters, 'hactl token create --master'.");
         }
     }
 
@@ -454,8 +503,11 @@ abstract class MasterSetup implements Callable<Integer> {
             }
             if (existing != null) {
                 TlsDirectory files = Objects.requireNonNull(existing.tlsDirectory());
-                if (!new CertificateAuthority(files, existing.clusterId(), Clock.systemUTC()).pin().equals(pin)) {
-                    throw new JoinException("this host is already a master of another arbiter cluster, " + existing.clusterId());
+                if (!new CertificateAuthority(files, existing.clusterId(), Clock.systemUTC())
+                        .pin()
+                        .equals(pin)) {
+                    throw new JoinException(
+                            "this host is already a master of another arbiter cluster, " + existing.clusterId());
                 }
             }
         }
@@ -465,11 +517,14 @@ abstract class MasterSetup implements Callable<Integer> {
             JoinClient client = JoinClient.connect(HostPort.parse(master), token());
             String hostAddress = address != null ? address : client.localAddress();
             Path staged = stage(
-                    host, copyOf(new Load(LoadSettings.builder().build()).loadFromString(client.masterSettings())), hostAddress);
+                    host,
+                    copyOf(new Load(LoadSettings.builder().build()).loadFromString(client.masterSettings())),
+                    hostAddress);
             MasterSettings settings = MasterSettings.read(staged);
             CertificateAuthority ca = authority(host, settings.clusterId());
-            JoinRequest.Builder request =
-                    JoinRequest.newBuilder().setName(settings.name()).setAddresses(EnrollmentService.toMessage(settings.self()));
+            JoinRequest.Builder request = JoinRequest.newBuilder()
+                    .setName(settings.name())
+                    .setAddresses(EnrollmentService.toMessage(settings.self()));
             KeyPair keys;
             if (company != null) {
                 List<X509Certificate> chain = company.install(ca);

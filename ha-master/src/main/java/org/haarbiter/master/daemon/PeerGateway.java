@@ -43,7 +43,8 @@ final class PeerGateway implements MasterLoop.PeerMasters {
         membership
                 .transferLeadership(
                         "arbiter",
-                        master + " receives heartbeats from members that are unreachable from " + settings.get().name(),
+                        master + " receives heartbeats from members that are unreachable from "
+                                + settings.get().name(),
                         raftAddress(master))
                 .thenAccept(result -> {
                     if (!result.accepted()) {

@@ -92,7 +92,8 @@ public final class CaMaintenance implements AutoCloseable {
                 : Problem.warning(
                         ProblemCode.TLS_RENEWAL_FAILED,
                         "This master cannot " + failure.getKey() + ": " + failure.getValue() + ".",
-                        "Check the files in " + ca.files().path() + ", and that the masters reach each other's join port.");
+                        "Check the files in " + ca.files().path()
+                                + ", and that the masters reach each other's join port.");
     }
 
     private void repeat(String description, int intervalMillis, Task task) {
@@ -100,7 +101,11 @@ public final class CaMaintenance implements AutoCloseable {
             try {
                 task.run();
                 failures.remove(description);
-            } catch (IOException | GeneralSecurityException | JoinException | JoinRejectedException | RuntimeException e) {
+            } catch (IOException
+                    | GeneralSecurityException
+                    | JoinException
+                    | JoinRejectedException
+                    | RuntimeException e) {
                 String message = e instanceof JoinException ? String.valueOf(e.getMessage()) : e.toString();
                 if (!message.equals(failures.put(description, message)) && !scheduler.isShutdown()) {
                     LOG.warn("this master cannot {}, and will retry: {}", description, message);
@@ -153,20 +158,26 @@ public final class CaMaintenance implements AutoCloseable {
         }
         X509Certificate current = ca.intermediate().get(0);
         if (CertificateRenewer.elapsedShare(current, now) > INTERMEDIATE_WARNING_SHARE) {
-            throw new JoinException("its intermediate CA expires at " + current.getNotAfter().toInstant()
-                    + ", and only a master with root.key, or your company CA, can renew it");
+            throw new JoinException(
+                    "its intermediate CA expires at " + current.getNotAfter().toInstant()
+                            + ", and only a master with root.key, or your company CA, can renew it");
         }
     }
 
     private void renewIntermediate(X509Certificate old) throws IOException, GeneralSecurityException, JoinException {
         List<X509Certificate> renewed;
         try {
-            renewed = Pem.parseCertificates(call(JoinRoute.RENEW_INTERMEDIATE, JoinRequest.newBuilder()).getChain());
+            renewed = Pem.parseCertificates(
+                    call(JoinRoute.RENEW_INTERMEDIATE, JoinRequest.newBuilder()).getChain());
         } catch (JoinException e) {
-            LOG.info("the intermediate CA stays valid until {}: {}", old.getNotAfter().toInstant(), e.getMessage());
+            LOG.info(
+                    "the intermediate CA stays valid until {}: {}",
+                    old.getNotAfter().toInstant(),
+                    e.getMessage());
             return;
         }
-        if (tls.validationError(renewed) != null || !renewed.get(0).getPublicKey().equals(old.getPublicKey())) {
+        if (tls.validationError(renewed) != null
+                || !renewed.get(0).getPublicKey().equals(old.getPublicKey())) {
             throw new JoinException("the renewed intermediate CA is invalid; root.key must belong to ca.crt");
         }
         ca.files().write(ca.intermediateFile(), Pem.encode(renewed));
@@ -175,10 +186,13 @@ public final class CaMaintenance implements AutoCloseable {
     }
 
     private JoinResponse call(JoinRoute route, JoinRequest.Builder request) throws JoinException {
-        List<HostPort> masters = Stream.concat(Stream.ofNullable(self.join()), ca.files().roster().joinAddresses().stream())
+        List<HostPort> masters = Stream.concat(
+                        Stream.ofNullable(self.join()), ca.files().roster().joinAddresses().stream())
                 .distinct()
                 .toList();
-        return JoinTransport.of(tls).call(masters, route, request, Duration.ZERO).body();
+        return JoinTransport.of(tls)
+                .call(masters, route, request, Duration.ZERO)
+                .body();
     }
 
     @Override

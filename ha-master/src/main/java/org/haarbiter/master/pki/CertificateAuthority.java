@@ -110,7 +110,9 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
         KeyPair root = files.keyPair(rootKey());
         X509v3CertificateBuilder builder = caBuilder("root", root.getPublic(), List.of(), ROOT_LIFETIME);
         files.write(files.ca(), Pem.encode(sign(builder, root.getPrivate(), List.of())));
-        files.write(intermediateFile(), Pem.encode(issueIntermediate(files.keyPair(intermediateKey()).getPublic())));
+        files.write(
+                intermediateFile(),
+                Pem.encode(issueIntermediate(files.keyPair(intermediateKey()).getPublic())));
     }
 
     /**
@@ -120,11 +122,13 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
      */
     List<X509Certificate> issueIntermediate(PublicKey key) throws IOException, GeneralSecurityException {
         boolean byRoot = Files.exists(rootKey());
-        List<X509Certificate> issuers = byRoot ? Pem.readCertificates(files.ca()).subList(0, 1) : intermediate();
+        List<X509Certificate> issuers =
+                byRoot ? Pem.readCertificates(files.ca()).subList(0, 1) : intermediate();
         for (int i = 0; i < issuers.size(); i++) {
             if (issuers.get(i).getBasicConstraints() <= i || issuers.size() >= MAX_INTERMEDIATES) {
-                throw new GeneralSecurityException("the path length of " + issuers.get(i).getSubjectX500Principal()
-                        + " allows no further CA; give the new master its own with --intermediate and --intermediate-key");
+                throw new GeneralSecurityException(
+                        "the path length of " + issuers.get(i).getSubjectX500Principal()
+                                + " allows no further CA; give the new master its own with --intermediate and --intermediate-key");
             }
         }
         return sign(
@@ -138,13 +142,19 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
             throws IOException, GeneralSecurityException {
         // Some clients match a host against the common name, so it must not be a name that the agent has chosen.
         return issueNode(
-                "CN=HA Arbiter agent", IdentityRules.DEFAULTS.withCluster(cluster).agentName(group, member), hosts, key);
+                "CN=HA Arbiter agent",
+                IdentityRules.DEFAULTS.withCluster(cluster).agentName(group, member),
+                hosts,
+                key);
     }
 
     /** Issues the certificates of this master and its {@code hactl} if they are missing, due or outdated. */
     public void renewLocalCertificates(String name, List<String> hosts) throws IOException, GeneralSecurityException {
         if (needsIssuing(files.certificate(), hosts)) {
-            String uri = IdentityRules.DEFAULTS.master().replace("{cluster}", cluster).replace("{name}", name);
+            String uri = IdentityRules.DEFAULTS
+                    .master()
+                    .replace("{cluster}", cluster)
+                    .replace("{name}", name);
             PublicKey key = files.keyPair(files.key()).getPublic();
             files.write(files.certificate(), Pem.encode(issueNode("CN=HA Arbiter master", uri, hosts, key)));
         }
@@ -169,7 +179,8 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
         return !chain.subList(1, chain.size()).equals(issuers)
                 || !hosts.stream().allMatch(CertificateNames.of(leaf)::matchesHost)
                 || (CertificateRenewer.isDue(leaf, clock.instant())
-                        && expiry(issuers, LEAF_LIFETIME).isAfter(leaf.getNotAfter().toInstant()));
+                        && expiry(issuers, LEAF_LIFETIME)
+                                .isAfter(leaf.getNotAfter().toInstant()));
     }
 
     /** A group's secret. The prefix satisfies password policies that require every class of characters. */
@@ -190,7 +201,8 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
         List<X509Certificate> issuers = intermediate();
         X509v3CertificateBuilder builder = leafBuilder(
                         subject, key, issuers, KeyPurposeId.id_kp_serverAuth, KeyPurposeId.id_kp_clientAuth)
-                .addExtension(Extension.subjectAlternativeName, false, new GeneralNames(names.toArray(GeneralName[]::new)));
+                .addExtension(
+                        Extension.subjectAlternativeName, false, new GeneralNames(names.toArray(GeneralName[]::new)));
         return sign(builder, Pem.readKey(intermediateKey()), issuers);
     }
 
@@ -203,14 +215,16 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
                 .addExtension(Extension.extendedKeyUsage, false, new ExtendedKeyUsage(purposes));
     }
 
-    private X509v3CertificateBuilder caBuilder(String kind, PublicKey key, List<X509Certificate> issuers, Duration lifetime)
+    private X509v3CertificateBuilder caBuilder(
+            String kind, PublicKey key, List<X509Certificate> issuers, Duration lifetime)
             throws IOException, GeneralSecurityException {
         return builder("CN=HA Arbiter " + kind + " CA " + KeyIds.of(key), key, issuers, lifetime)
                 .addExtension(Extension.basicConstraints, true, new BasicConstraints(true))
                 .addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign));
     }
 
-    private X509v3CertificateBuilder builder(String subject, PublicKey key, List<X509Certificate> issuers, Duration lifetime)
+    private X509v3CertificateBuilder builder(
+            String subject, PublicKey key, List<X509Certificate> issuers, Duration lifetime)
             throws IOException, GeneralSecurityException {
         X500Principal name = new X500Principal(subject);
         X509v3CertificateBuilder builder = new JcaX509v3CertificateBuilder(
@@ -220,10 +234,15 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
                         Date.from(expiry(issuers, lifetime)),
                         name,
                         key)
-                .addExtension(Extension.subjectKeyIdentifier, false, new JcaX509ExtensionUtils().createSubjectKeyIdentifier(key));
-        byte[] issuerId = issuers.isEmpty() ? null : issuers.get(0).getExtensionValue(Extension.subjectKeyIdentifier.getId());
+                .addExtension(
+                        Extension.subjectKeyIdentifier,
+                        false,
+                        new JcaX509ExtensionUtils().createSubjectKeyIdentifier(key));
+        byte[] issuerId =
+                issuers.isEmpty() ? null : issuers.get(0).getExtensionValue(Extension.subjectKeyIdentifier.getId());
         if (issuerId != null) {
-            byte[] id = ASN1OctetString.getInstance(JcaX509ExtensionUtils.parseExtensionValue(issuerId)).getOctets();
+            byte[] id = ASN1OctetString.getInstance(JcaX509ExtensionUtils.parseExtensionValue(issuerId))
+                    .getOctets();
             builder.addExtension(Extension.authorityKeyIdentifier, false, new AuthorityKeyIdentifier(id));
         }
         return builder;
@@ -235,7 +254,8 @@ public record CertificateAuthority(TlsDirectory files, String cluster, Clock clo
                 .reduce(clock.instant().plus(lifetime), (a, b) -> a.isBefore(b) ? a : b);
     }
 
-    private static List<X509Certificate> sign(X509v3CertificateBuilder builder, PrivateKey key, List<X509Certificate> issuers)
+    private static List<X509Certificate> sign(
+            X509v3CertificateBuilder builder, PrivateKey key, List<X509Certificate> issuers)
             throws GeneralSecurityException {
         String algorithm = TlsContext.signatureAlgorithm(key).replace("EdDSA", "Ed25519");
         X509Certificate certificate;

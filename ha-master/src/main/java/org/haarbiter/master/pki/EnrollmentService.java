@@ -120,7 +120,8 @@ public final class EnrollmentService {
         Token token = state().tokens().get(presented.id());
         if (token == null
                 || token.expiresAtMillis() <= ca.clock().millis()
-                || !MessageDigest.isEqual(HexFormat.of().parseHex(token.hash()), HexFormat.of().parseHex(presented.hash()))) {
+                || !MessageDigest.isEqual(
+                        HexFormat.of().parseHex(token.hash()), HexFormat.of().parseHex(presented.hash()))) {
             throw new JoinRejectedException(
                     starting ? 503 : 403,
                     presented + " is unknown, expired or revoked; create one with 'hactl token create'");
@@ -129,7 +130,9 @@ public final class EnrollmentService {
     }
 
     JoinResponse.Builder describe(Token token) {
-        return JoinResponse.newBuilder().setGroup(token.group()).setSettings(token.group().isEmpty() ? settings : "");
+        return JoinResponse.newBuilder()
+                .setGroup(token.group())
+                .setSettings(token.group().isEmpty() ? settings : "");
     }
 
     JoinResponse.Builder enrollAgent(Token token, JoinRequest request, InetAddress source)
@@ -195,7 +198,8 @@ public final class EnrollmentService {
         return issued(chain);
     }
 
-    JoinResponse.Builder register(String name, List<X509Certificate> intermediate, JoinRequest request, InetAddress source)
+    JoinResponse.Builder register(
+            String name, List<X509Certificate> intermediate, JoinRequest request, InetAddress source)
             throws JoinRejectedException {
         MasterAddresses addresses = addresses(request);
         Holder master = holder("", name, intermediate, addresses.hosts(), addresses);
@@ -208,7 +212,12 @@ public final class EnrollmentService {
         if (request.hasInitialToken()) {
             InitialTokenMessage initial = request.getInitialToken();
             Token token = new Token(
-                    initial.getId(), initial.getHash(), initial.getGroup(), List.of(), initial.getExpiresAtMillis(), initial.getActor());
+                    initial.getId(),
+                    initial.getHash(),
+                    initial.getGroup(),
+                    List.of(),
+                    initial.getExpiresAtMillis(),
+                    initial.getActor());
             await(loop.commit(millis -> new EnrollmentEntries.TokenCreated(token, "ha-master init", millis)));
         }
         return JoinResponse.newBuilder();
@@ -225,9 +234,18 @@ public final class EnrollmentService {
     }
 
     static Holder holder(
-            String group, String name, List<X509Certificate> chain, List<String> hosts, @Nullable MasterAddresses addresses) {
+            String group,
+            String name,
+            List<X509Certificate> chain,
+            List<String> hosts,
+            @Nullable MasterAddresses addresses) {
         return new Holder(
-                group, name, KeyIds.of(chain), hosts, chain.get(0).getNotAfter().toInstant().toEpochMilli(), addresses);
+                group,
+                name,
+                KeyIds.of(chain),
+                hosts,
+                chain.get(0).getNotAfter().toInstant().toEpochMilli(),
+                addresses);
     }
 
     /** Whether the log has this holder. An expiry within a day counts, so that repeated requests cannot flood the log. */
@@ -251,19 +269,27 @@ public final class EnrollmentService {
     }
 
     private JoinResponse.Builder issued(List<X509Certificate> chain) {
-        return JoinResponse.newBuilder().setChain(Pem.encode(chain)).setRoster(state().roster().toText());
+        return JoinResponse.newBuilder()
+                .setChain(Pem.encode(chain))
+                .setRoster(state().roster().toText());
     }
 
     private String timingSection() {
         Object timing = ((Map<?, ?>) new Load(LoadSettings.builder().build()).loadFromString(settings)).get("timing");
-        return new Dump(DumpSettings.builder().setDefaultFlowStyle(FlowStyle.FLOW).setSplitLines(false).build())
+        return new Dump(DumpSettings.builder()
+                        .setDefaultFlowStyle(FlowStyle.FLOW)
+                        .setSplitLines(false)
+                        .build())
                 .dumpToString(timing == null ? Map.of() : timing)
                 .strip();
     }
 
     private static String name(JoinRequest request) throws JoinRejectedException {
         String name = request.getName();
-        require(NameSyntax.NAME.matcher(name).matches(), 400, "name: '" + name + "' (must be " + NameSyntax.NAME_EXPECTED + ")");
+        require(
+                NameSyntax.NAME.matcher(name).matches(),
+                400,
+                "name: '" + name + "' (must be " + NameSyntax.NAME_EXPECTED + ")");
         return name;
     }
 
@@ -294,7 +320,12 @@ public final class EnrollmentService {
         MasterAddressesMessage sent = request.getAddresses();
         try {
             MasterAddresses addresses = MasterAddresses.parse(
-                    sent.getRaft(), sent.getAgents(), sent.getAdmin(), sent.getSite(), sent.getSentinel(), sent.getJoin());
+                    sent.getRaft(),
+                    sent.getAgents(),
+                    sent.getAdmin(),
+                    sent.getSite(),
+                    sent.getSentinel(),
+                    sent.getJoin());
             checkHosts(addresses.hosts());
             return addresses;
         } catch (IllegalArgumentException e) {

@@ -124,9 +124,12 @@ public final class JoinServer implements AutoCloseable {
                                 holder.group(),
                                 holder.name(),
                                 holder.hosts(),
-                                holder.keyIds().size() > 1 ? masters.getOrDefault(holder.keyIds().get(1), "") : "",
+                                holder.keyIds().size() > 1
+                                        ? masters.getOrDefault(holder.keyIds().get(1), "")
+                                        : "",
                                 holder.expiresAtMillis(),
-                                !Collections.disjoint(holder.keyIds(), state.roster().revokedKeys())))
+                                !Collections.disjoint(
+                                        holder.keyIds(), state.roster().revokedKeys())))
                         .toList());
     }
 
@@ -146,7 +149,8 @@ public final class JoinServer implements AutoCloseable {
     private JoinResponse.Builder dispatch(HttpListener.Request http)
             throws JoinRejectedException, IOException, GeneralSecurityException {
         JoinRoute route = Stream.of(JoinRoute.values())
-                .filter(each -> http.method().equals("POST") && each.path().equals(http.uri().getPath()))
+                .filter(each -> http.method().equals("POST")
+                        && each.path().equals(http.uri().getPath()))
                 .findFirst()
                 .orElseThrow(() -> new JoinRejectedException(404, "no such route on the join port"));
         JoinRequest request = JoinRequest.parseFrom(http.body());
@@ -169,23 +173,29 @@ public final class JoinServer implements AutoCloseable {
                 yield throttled(http, token.group(), () -> service.enrollMaster(token, request, source));
             }
             case RENEW_AGENT -> {
-                X509Certificate leaf = peerChain(http, tls.rules().anyClusterAgent()).get(0);
+                X509Certificate leaf =
+                        peerChain(http, tls.rules().anyClusterAgent()).get(0);
                 Matcher agent = identity(leaf);
                 requireLeader();
-                yield throttled(http, agent.group(1), () -> service.renewAgent(agent.group(1), agent.group(2), leaf, source));
+                yield throttled(
+                        http, agent.group(1), () -> service.renewAgent(agent.group(1), agent.group(2), leaf, source));
             }
             case RENEW_INTERMEDIATE -> {
                 X509Certificate intermediate = peerChain(http, tls.anyMaster()).get(1);
                 requireOwn(intermediate);
                 require(Files.exists(ca.rootKey()), 503, "this master does not have the root key");
-                yield throttled(http, "", () -> JoinResponse.newBuilder()
-                        .setChain(Pem.encode(ca.issueIntermediate(intermediate.getPublicKey()))));
+                yield throttled(
+                        http,
+                        "",
+                        () -> JoinResponse.newBuilder()
+                                .setChain(Pem.encode(ca.issueIntermediate(intermediate.getPublicKey()))));
             }
             case REGISTER -> {
                 List<X509Certificate> chain = peerChain(http, tls.anyMaster());
                 String name = identity(chain.get(0)).group(2);
                 requireLeader();
-                yield throttled(http, "", () -> service.register(name, chain.subList(1, chain.size()), request, source));
+                yield throttled(
+                        http, "", () -> service.register(name, chain.subList(1, chain.size()), request, source));
             }
         };
     }
@@ -200,14 +210,18 @@ public final class JoinServer implements AutoCloseable {
     }
 
     /** The client's valid certificate from the built-in CA, and at least one issuer. */
-    private List<X509Certificate> peerChain(HttpListener.Request http, PeerVerifier verifier) throws JoinRejectedException {
+    private List<X509Certificate> peerChain(HttpListener.Request http, PeerVerifier verifier)
+            throws JoinRejectedException {
         List<X509Certificate> chain = TlsContext.chain(Objects.requireNonNull(http.session()));
         require(chain.size() > 1, 403, "this route needs a certificate that a master has issued");
         String error = tls.validationError(chain);
         error = error == null ? verifier.verify(CertificateNames.of(chain.get(0))) : error;
         require(error == null, 403, "the client is not accepted: " + error);
         // The TLS files follow the log with a delay.
-        require(Collections.disjoint(KeyIds.of(chain), service.state().roster().revokedKeys()), 403, "this key is revoked");
+        require(
+                Collections.disjoint(KeyIds.of(chain), service.state().roster().revokedKeys()),
+                403,
+                "this key is revoked");
         requireOwn(chain.get(0));
         return chain;
     }
@@ -252,16 +266,17 @@ public final class JoinServer implements AutoCloseable {
                     .forEach(leader -> response.setLeader(Objects.toString(leader.join(), "")));
         } else if (status < 500) {
             limits().recordRejection(
-                    status == 429 ? ConnectionLimits.Reason.RATE : ConnectionLimits.Reason.PROTOCOL,
-                    http.remoteAddress().getAddress().getHostAddress(),
-                    error,
-                    Ticker.SYSTEM.nanos());
+                            status == 429 ? ConnectionLimits.Reason.RATE : ConnectionLimits.Reason.PROTOCOL,
+                            http.remoteAddress().getAddress().getHostAddress(),
+                            error,
+                            Ticker.SYSTEM.nanos());
         }
         return reply(status, response);
     }
 
     private static HttpListener.Reply reply(int status, JoinResponse.Builder body) {
-        return new HttpListener.Reply(status, "application/x-protobuf", body.build().toByteString(), new TreeMap<>());
+        return new HttpListener.Reply(
+                status, "application/x-protobuf", body.build().toByteString(), new TreeMap<>());
     }
 
     @Override

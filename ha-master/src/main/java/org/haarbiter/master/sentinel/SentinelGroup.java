@@ -91,8 +91,10 @@ record SentinelGroup(
      *
      * @return null if the reports show no single primary, so that clients ask another Sentinel
      */
-    static @Nullable SentinelGroup observed(String name, SortedMap<String, ReceivedReport> reports, long heartbeatTimeoutNanos, long nowNanos) {
-        List<MemberReport> members = reports.values().stream().map(ReceivedReport::report).toList();
+    static @Nullable SentinelGroup observed(
+            String name, SortedMap<String, ReceivedReport> reports, long heartbeatTimeoutNanos, long nowNanos) {
+        List<MemberReport> members =
+                reports.values().stream().map(ReceivedReport::report).toList();
         List<MemberReport> running = reports.values().stream()
                 .filter(last -> nowNanos - last.arrivedNanos() < heartbeatTimeoutNanos)
                 .map(ReceivedReport::report)
@@ -102,7 +104,9 @@ record SentinelGroup(
         long mostVotes = 0;
         for (MemberReport member : members) {
             long votes = running.stream()
-                    .filter(voter -> voter.equals(member) ? voter.writable() : voter.receiving() && member.address().equals(voter.source()))
+                    .filter(voter -> voter.equals(member)
+                            ? voter.writable()
+                            : voter.receiving() && member.address().equals(voter.source()))
                     .count();
             if (member.source() == null && votes >= mostVotes) {
                 primary = votes == mostVotes ? null : member.address();

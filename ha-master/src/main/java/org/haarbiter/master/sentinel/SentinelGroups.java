@@ -85,8 +85,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         if (previous != null && !previous.equals(current)) {
             events.accept(
                     SWITCH_CHANNEL,
-                    name + " " + previous.host() + " " + previous.port() + " " + current.host() + " "
-                            + current.port());
+                    name + " " + previous.host() + " " + previous.port() + " " + current.host() + " " + current.port());
         }
     }
 
@@ -110,10 +109,13 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         }
         if (evaluate) {
             reportingGroups = arbiter.groups().stream()
-                    .filter(name -> arbiter.reportsOf(name).values().stream().anyMatch(last -> last.report().positionKind() == PositionKind.REPLICATION_OFFSET))
+                    .filter(name -> arbiter.reportsOf(name).values().stream()
+                            .anyMatch(last -> last.report().positionKind() == PositionKind.REPLICATION_OFFSET))
                     .toList();
         }
-        List<String> observed = reportingGroups.stream().filter(name -> arbiter.state().group(name) == null).toList();
+        List<String> observed = reportingGroups.stream()
+                .filter(name -> arbiter.state().group(name) == null)
+                .toList();
         observed.forEach(name -> newReports.put(name, new TreeMap<>(arbiter.reportsOf(name))));
         reports = newReports;
         failoverBlockers = newBlockers;
@@ -140,7 +142,11 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
     public @Nullable SentinelGroup get(String name) {
         Group group = state.group(name);
         if (group == null) {
-            return SentinelGroup.observed(name, reports.getOrDefault(name, Collections.emptySortedMap()), heartbeatTimeoutNanos, ticker.nanos());
+            return SentinelGroup.observed(
+                    name,
+                    reports.getOrDefault(name, Collections.emptySortedMap()),
+                    heartbeatTimeoutNanos,
+                    ticker.nanos());
         }
         return SentinelGroup.isMonitored(group) ? toSentinelGroup(group) : null;
     }

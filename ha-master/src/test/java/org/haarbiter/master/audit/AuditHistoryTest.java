@@ -51,7 +51,8 @@ class AuditHistoryTest {
                 LongStream.rangeClosed(from, to)
                         .mapToObj(AuditHistoryTest::event)
                         .toList(),
-                Enrollments.NONE, new TreeMap<>());
+                Enrollments.NONE,
+                new TreeMap<>());
     }
 
     @Test

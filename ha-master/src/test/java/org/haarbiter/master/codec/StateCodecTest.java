@@ -129,7 +129,14 @@ class StateCodecTest {
                 new PolicyEntries.PolicyChanged(
                         "g",
                         1,
-                        new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, 5, DrillPolicy.KILL, new PromotionPolicy(SitePolicy.SAME_ONLY, 7, new TreeMap<>(Map.of("b", 10L)))),
+                        new Policy(
+                                Durability.LOSSLESS,
+                                0,
+                                0,
+                                NoSyncReplicaPolicy.WAIT,
+                                5,
+                                DrillPolicy.KILL,
+                                new PromotionPolicy(SitePolicy.SAME_ONLY, 7, new TreeMap<>(Map.of("b", 10L)))),
                         "me",
                         "",
                         5),
@@ -255,8 +262,9 @@ class StateCodecTest {
                         details,
                         12),
                 new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
-                new SwitchEntries.CatchUpStarted("g", 3, new Phase.CatchUp("c", "", new TreeSet<>(List.of("b")), "proof"), "b", "behind", 12),
- new SwitchEntries.CandidateSelected(
+                new SwitchEntries.CatchUpStarted(
+                        "g", 3, new Phase.CatchUp("c", "", new TreeSet<>(List.of("b")), "proof"), "b", "behind", 12),
+                new SwitchEntries.CandidateSelected(
                         "g",
                         3,
                         "b",
@@ -301,7 +309,8 @@ class StateCodecTest {
                 new SwitchEntries.SwitchCompleted("g", 9, details, 16),
                 new DnsEntries.EpochRaised("g", 9, 12, "me", "restored", 16),
                 new DnsEntries.SerialRaised(1_000, "me", "restored", 16),
-                new FleetEntries.FailoverSkipped("g", "rule ADOPT", "a is hung", new TreeMap<>(Map.of("a", "hung")), 16),
+                new FleetEntries.FailoverSkipped(
+                        "g", "rule ADOPT", "a is hung", new TreeMap<>(Map.of("a", "hung")), 16),
                 new FleetEntries.NoteAdded("g", 1, "me", "ticket 4711", 17));
     }
 
@@ -309,15 +318,35 @@ class StateCodecTest {
     private static List<LogEntry> allEntries() {
         List<LogEntry> entries = new ArrayList<>(entriesWithoutRelease());
         TreeSet<String> names = new TreeSet<>(Set.of("a"));
-        entries.add(new MemberEntries.GroupAdopted("r", "mysql", PositionKind.MYSQL_GTID, Policy.LOSSLESS,
-                new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1/2", 0, ""), false, new TreeMap<>(Map.of("a", member("a", 1))), 0, 0, 0, "me", "trial", 18));
+        entries.add(new MemberEntries.GroupAdopted(
+                "r",
+                "mysql",
+                PositionKind.MYSQL_GTID,
+                Policy.LOSSLESS,
+                new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1/2", 0, ""),
+                false,
+                new TreeMap<>(Map.of("a", member("a", 1))),
+                0,
+                0,
+                0,
+                "me",
+                "trial",
+                18));
         entries.add(new SwitchEntries.SwitchCompleted("r", 1, new TreeMap<>(), 18));
-        entries.add(new TransitionEntries.TransitionRequested("r", new Transition.Request(Purpose.RELEASE, true, names, "me"), "trial", 18));
-        entries.add(new TransitionEntries.TransitionAdvanced("r", 1, entries.size(), Transition.Stage.DETACHING,
-                new Transition.Assignment(Action.RESTART, 2, "boot/1/2", names, "restarting a"), true, 18));
+        entries.add(new TransitionEntries.TransitionRequested(
+                "r", new Transition.Request(Purpose.RELEASE, true, names, "me"), "trial", 18));
+        entries.add(new TransitionEntries.TransitionAdvanced(
+                "r",
+                1,
+                entries.size(),
+                Transition.Stage.DETACHING,
+                new Transition.Assignment(Action.RESTART, 2, "boot/1/2", names, "restarting a"),
+                true,
+                18));
         entries.add(new TransitionEntries.GroupReleased("r", 1, "me", 18));
         MasterAddresses master = MasterAddresses.parse("m:1", "m:2", "m:3", "", "", "m:4");
-        entries.add(new EnrollmentEntries.TokenCreated(new Enrollments.Token("t", "00", "", List.of(), 99, "me"), "growth", 19));
+        entries.add(new EnrollmentEntries.TokenCreated(
+                new Enrollments.Token("t", "00", "", List.of(), 99, "me"), "growth", 19));
         entries.add(new EnrollmentEntries.CertificateIssued(
                 new Enrollments.Holder("", "m", List.of("key"), master.hosts(), 99, master), "t", "10.0.0.1", 19));
         entries.add(new EnrollmentEntries.TokenRevoked("t", "me", "done", 19));

@@ -26,7 +26,8 @@ class DescriptorBudgetTest {
 
     @Test
     void systemdUnitLimitRestrictsNoPort() {
-        assertThat(new DescriptorBudget(65_536, agents, sentinel, false).problem()).isNull();
+        assertThat(new DescriptorBudget(65_536, agents, sentinel, false).problem())
+                .isNull();
         assertThat(agents.maxConnections()).isEqualTo(16_000);
         assertThat(sentinel.maxConnections()).isEqualTo(20_000);
     }

@@ -38,12 +38,14 @@ final class InitializedMaster implements AutoCloseable {
         MasterSettings settings = MasterSettings.read(file);
         ca = new CertificateAuthority(new MasterHost(directory).tls(), settings.clusterId(), Clock.systemUTC());
         join = Objects.requireNonNull(settings.self().join());
-        node = new MasterNode(settings, file, null, new CollectorRegistry(), SystemdNotifier.none(), (message, cause) -> {
-            throw new AssertionError(message, cause);
-        });
+        node = new MasterNode(
+                settings, file, null, new CollectorRegistry(), SystemdNotifier.none(), (message, cause) -> {
+                    throw new AssertionError(message, cause);
+                });
         node.start();
         Eventually.await("a voter", TIMEOUT)
-                .until(() -> ca.files().roster().masters().containsKey(settings.name()) && !Files.exists(ca.initialTokenFile()));
+                .until(() -> ca.files().roster().masters().containsKey(settings.name())
+                        && !Files.exists(ca.initialTokenFile()));
     }
 
     /** Runs {@code init} or {@code join} for the master {@code mNUMBER}. The words are separated by spaces. */

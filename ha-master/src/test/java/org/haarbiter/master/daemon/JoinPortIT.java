@@ -100,9 +100,12 @@ class JoinPortIT {
         JoinToken revoked = master.token(group);
         master.execute(new AdminCommand.RevokeToken(revoked.id(), "alice", "leaked"));
         JoinToken expired = JoinToken.generate(token.pin());
-        master.node.loop()
+        master.node
+                .loop()
                 .commit(now -> new EnrollmentEntries.TokenCreated(
-                        new Enrollments.Token(expired.id(), expired.hash(), group, List.of(), now, "alice"), "test", now))
+                        new Enrollments.Token(expired.id(), expired.hash(), group, List.of(), now, "alice"),
+                        "test",
+                        now))
                 .join();
         for (JoinToken invalid : List.of(guessed, revoked, expired)) {
             assertThatThrownBy(() -> enroll(invalid, "a", "a"))
@@ -120,11 +123,13 @@ class JoinPortIT {
         // A stolen agent key has a certificate from the pinned CA.
         enroll(token, "a", "a");
         List<String> paths = new CopyOnWriteArrayList<>();
-        ByteString genuine = send(anonymous(), JoinRoute.CA, JoinRequest.newBuilder()).body().toByteString();
-        try (HttpListener impostor = new HttpListener("impostor", new InetSocketAddress(host, 0), tls("a"), 1, request -> {
-            paths.add(request.uri().getPath());
-            return new HttpListener.Reply(200, "application/x-protobuf", genuine, new TreeMap<>());
-        })) {
+        ByteString genuine =
+                send(anonymous(), JoinRoute.CA, JoinRequest.newBuilder()).body().toByteString();
+        try (HttpListener impostor =
+                new HttpListener("impostor", new InetSocketAddress(host, 0), tls("a"), 1, request -> {
+                    paths.add(request.uri().getPath());
+                    return new HttpListener.Reply(200, "application/x-protobuf", genuine, new TreeMap<>());
+                })) {
             assertThatThrownBy(() -> JoinClient.connect(new HostPort(host, impostor.port()), token))
                     .hasMessageContaining("must name a master");
         }
@@ -134,21 +139,29 @@ class JoinPortIT {
     @Test
     void groupTokenAndAgentKeyGiveNoAccessToMasterRoutes() throws Exception {
         enroll(token, "a", "a");
-        JoinRequest.Builder request = signed("m9").setAddresses(EnrollmentService.toMessage(master.node.settings().self()));
+        JoinRequest.Builder request = signed("m9")
+                .setAddresses(EnrollmentService.toMessage(master.node.settings().self()));
         for (JoinRoute route : List.of(JoinRoute.ENROLL_MASTER, JoinRoute.REGISTER, JoinRoute.RENEW_INTERMEDIATE)) {
-            assertThat(send(JoinTransport.of(tls("a")), route, request).status()).as("%s", route).isEqualTo(403);
+            assertThat(send(JoinTransport.of(tls("a")), route, request).status())
+                    .as("%s", route)
+                    .isEqualTo(403);
         }
         assertThat(send(anonymous(), JoinRoute.RENEW_AGENT, request).status()).isEqualTo(403);
-        assertThat(send(anonymous(), JoinRoute.TOKEN, request).body().getSettings()).isEmpty();
+        assertThat(send(anonymous(), JoinRoute.TOKEN, request).body().getSettings())
+                .isEmpty();
     }
 
     @Test
     void certificateNamesOnlyTheRequestersHostAndGroup() throws Exception {
         for (String foreign : List.of(master.join.host(), "localhost", "*.example", "ha-arbiter://c/master/m1")) {
-            assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("a").addHosts(foreign)).body().getError())
+            assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("a").addHosts(foreign))
+                            .body()
+                            .getError())
                     .contains(foreign);
         }
-        assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("../other/a")).status()).isEqualTo(400);
+        assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("../other/a"))
+                        .status())
+                .isEqualTo(400);
 
         JoinClient.connect(master.join, master.token(group, "nat.example"))
                 .enrollAgent("victim.example", List.of(host, "nat.example"), directory.resolve("a"));
@@ -164,8 +177,13 @@ class JoinPortIT {
         assertThatThrownBy(() -> enroll(token, "a", "thief")).hasMessageContaining("already joined with another key");
         assertThatThrownBy(() -> enroll(token, "b", "a")).hasMessageContaining("this key belongs to agent");
         ByteString foreignKey =
-                ByteString.copyFrom(Pem.readCertificates(master.ca.files().certificate()).get(0).getPublicKey().getEncoded());
-        assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("b").setPublicKey(foreignKey)).body().getError())
+                ByteString.copyFrom(Pem.readCertificates(master.ca.files().certificate())
+                        .get(0)
+                        .getPublicKey()
+                        .getEncoded());
+        assertThat(send(anonymous(), JoinRoute.ENROLL_AGENT, signed("b").setPublicKey(foreignKey))
+                        .body()
+                        .getError())
                 .contains("signature does not match");
     }
 
@@ -176,7 +194,9 @@ class JoinPortIT {
             Enrollments.Holder holder = new Enrollments.Holder(group, "a", List.of(key), List.of(host), 0, null);
             state = new EnrollmentEntries.CertificateIssued(holder, token.id(), host, 0).applyTo(state, 1_000);
         }
-        assertThat(state.enrollments().holdersOf(group)).extracting(Enrollments.Holder::keyId).containsExactly("first");
+        assertThat(state.enrollments().holdersOf(group))
+                .extracting(Enrollments.Holder::keyId)
+                .containsExactly("first");
     }
 
     @Test
@@ -186,15 +206,17 @@ class JoinPortIT {
         TlsContext tls = tls("a");
         try (CertificateRenewer renewer = new CertificateRenewer(tls, files("a"))) {
             renewer.start();
-            Eventually.await("a renewal", TIMEOUT).until(() -> tls.expiresAt().isAfter(aged.getNotAfter().toInstant()));
+            Eventually.await("a renewal", TIMEOUT)
+                    .until(() -> tls.expiresAt().isAfter(aged.getNotAfter().toInstant()));
         }
         List<X509Certificate> renewed = Pem.readCertificates(files("a").certificate());
         assertThat(tls.ownNames()).isEqualTo(CertificateNames.of(aged));
 
-        Path serials = Files.writeString(directory.resolve("serials"), aged.getSerialNumber().toString(16));
+        Path serials = Files.writeString(
+                directory.resolve("serials"), aged.getSerialNumber().toString(16));
         TlsDirectory own = master.ca.files();
-        TlsContext withFile =
-                TlsContext.load(new TlsSettings(own.certificate(), own.key(), own.ca(), true, IdentityRules.DEFAULTS, serials));
+        TlsContext withFile = TlsContext.load(
+                new TlsSettings(own.certificate(), own.key(), own.ca(), true, IdentityRules.DEFAULTS, serials));
         assertThat(withFile.validationError(renewed)).contains("is revoked");
 
         master.execute(new AdminCommand.RevokeCertificate(group, "a", false, "alice", "stolen"));
@@ -216,13 +238,17 @@ class JoinPortIT {
     void mutatedRequestsCauseNoInternalError() throws Exception {
         long seed = Long.getLong("fuzz.seed", System.nanoTime());
         Random random = new Random(seed);
-        byte[] valid = signed("a").setFormatVersion(FormatVersion.CURRENT).build().toByteArray();
+        byte[] valid =
+                signed("a").setFormatVersion(FormatVersion.CURRENT).build().toByteArray();
         JoinTransport transport = anonymous();
-        assertThat(transport.send(master.join, JoinRoute.ENROLL_AGENT, valid).status()).isEqualTo(200);
+        assertThat(transport.send(master.join, JoinRoute.ENROLL_AGENT, valid).status())
+                .isEqualTo(200);
         for (int i = 0; i < 80; i++) {
             byte[] input = Arrays.copyOf(valid, i % 8 == 0 ? 1 + random.nextInt(2 * valid.length) : valid.length);
             input[random.nextInt(input.length)] ^= (byte) (0x80 | random.nextInt(0x80));
-            assertThat(transport.send(master.join, JoinRoute.ENROLL_AGENT, input).status())
+            assertThat(transport
+                            .send(master.join, JoinRoute.ENROLL_AGENT, input)
+                            .status())
                     .as("-Dfuzz.seed=%d, input %s", seed, HexFormat.of().formatHex(input))
                     .isLessThan(500);
         }
@@ -246,7 +272,8 @@ class JoinPortIT {
             }
             request.setToken(master.token(group + "x").text());
             assertThat(send(transport, JoinRoute.TOKEN, request).status()).isEqualTo(200);
-            assertThat(Objects.requireNonNull(master.node.joinServer()).limits().connections()).isLessThan(16);
+            assertThat(Objects.requireNonNull(master.node.joinServer()).limits().connections())
+                    .isLessThan(16);
         } finally {
             for (Socket socket : idle) {
                 socket.close();
@@ -261,8 +288,9 @@ class JoinPortIT {
     /** Replaces the member's certificate with one that is due for renewal. */
     private X509Certificate age(String member) throws Exception {
         TlsDirectory files = files(member);
-        List<X509Certificate> chain =
-                master.daysAgo(125).issueAgent(group, member, List.of(host), files.keyPair(files.key()).getPublic());
+        List<X509Certificate> chain = master.daysAgo(125)
+                .issueAgent(
+                        group, member, List.of(host), files.keyPair(files.key()).getPublic());
         files.write(files.certificate(), Pem.encode(chain));
         return chain.get(0);
     }
@@ -277,14 +305,20 @@ class JoinPortIT {
 
     private JoinRequest.Builder signed(String name) throws IOException {
         return JoinProof.sign(
-                JoinRequest.newBuilder().setToken(token.text()).setName(name).addHosts(host), files("").keyPair(files("").key()));
+                JoinRequest.newBuilder().setToken(token.text()).setName(name).addHosts(host),
+                files("").keyPair(files("").key()));
     }
 
     private JoinTransport anonymous() throws IOException {
-        return new JoinTransport(TlsContext.trustingContext(master.ca.files().ca()), session -> null, InetAddress.getByName(host));
+        return new JoinTransport(
+                TlsContext.trustingContext(master.ca.files().ca()), session -> null, InetAddress.getByName(host));
     }
 
-    private JoinTransport.Result send(JoinTransport transport, JoinRoute route, JoinRequest.Builder request) throws IOException {
-        return transport.send(master.join, route, request.setFormatVersion(FormatVersion.CURRENT).build().toByteArray());
+    private JoinTransport.Result send(JoinTransport transport, JoinRoute route, JoinRequest.Builder request)
+            throws IOException {
+        return transport.send(
+                master.join,
+                route,
+                request.setFormatVersion(FormatVersion.CURRENT).build().toByteArray());
     }
 }

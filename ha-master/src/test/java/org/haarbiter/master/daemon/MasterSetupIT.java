@@ -39,7 +39,8 @@ class MasterSetupIT {
 
     @Test
     void invalidOptionsChangeNothing() {
-        for (String option : List.of("--group a_b", "--site a/b", "--dns-zone a..b", "--timing slow", "--cluster-id a.b")) {
+        for (String option :
+                List.of("--group a_b", "--site a/b", "--dns-zone a..b", "--timing slow", "--cluster-id a.b")) {
             var result = setUp(directory.resolve("m"), 11, "init " + option);
             assertThat(result.code()).isEqualTo(2);
             assertThat(result.output()).contains(option.split(" ", -1)).contains("must ");
@@ -57,7 +58,12 @@ class MasterSetupIT {
             assertThat(token.pin()).isEqualTo(pin);
             assertThat(JoinClient.connect(master.join, token).group()).isEqualTo("carts");
             assertThat(setUp(directory, 12, "init --site north").output()).contains("already set up");
-            assertThat(setUp(directory, 12, "join a:1 --token " + JoinToken.generate("0".repeat(40)).text()).output())
+            assertThat(setUp(
+                                    directory,
+                                    12,
+                                    "join a:1 --token "
+                                            + JoinToken.generate("0".repeat(40)).text())
+                            .output())
                     .contains("another arbiter cluster");
             assertThat(file).content().endsWith("# edited\n");
         }
@@ -69,7 +75,9 @@ class MasterSetupIT {
         try (InitializedMaster master = new InitializedMaster(directory)) {
             Eventually.await("renewals", TIMEOUT).untilAsserted(() -> {
                 for (Path file : List.of(files.certificate(), files.clientCertificate())) {
-                    assertThat(Pem.readCertificates(file)).hasSize(2).noneMatch(each -> CertificateRenewer.isDue(each, Instant.now()));
+                    assertThat(Pem.readCertificates(file))
+                            .hasSize(2)
+                            .noneMatch(each -> CertificateRenewer.isDue(each, Instant.now()));
                 }
                 assertThat(master.node.problems()).isEmpty();
             });
@@ -81,7 +89,8 @@ class MasterSetupIT {
         Files.delete(setUpYearsAgo(14, 9).path().resolve("root.key"));
         try (InitializedMaster master = new InitializedMaster(directory)) {
             Eventually.await("a problem", TIMEOUT)
-                    .untilAsserted(() -> assertThat(master.node.problems()).asString().contains("its intermediate CA expires"));
+                    .untilAsserted(() ->
+                            assertThat(master.node.problems()).asString().contains("its intermediate CA expires"));
         }
     }
 
@@ -91,34 +100,48 @@ class MasterSetupIT {
         String byRoot = " -CA root.crt -CAkey root.key";
         for (String name : List.of("first", "second")) {
             openssl(name, byRoot + " -addext basicConstraints=critical,CA:true,pathlen:0");
-            Files.writeString(directory.resolve(name + ".crt"), Files.readString(directory.resolve("root.crt")), StandardOpenOption.APPEND);
+            Files.writeString(
+                    directory.resolve(name + ".crt"),
+                    Files.readString(directory.resolve("root.crt")),
+                    StandardOpenOption.APPEND);
         }
-        assertThat(setUp(directory.resolve("m1"), 15, "init" + intermediate("first", "second")).output()).contains("does not match");
-        try (InitializedMaster first =
-                InitializedMaster.start(directory.resolve("m1"), 15, "init --cluster-id eu" + intermediate("first", "first"))) {
+        assertThat(setUp(directory.resolve("m1"), 15, "init" + intermediate("first", "second"))
+                        .output())
+                .contains("does not match");
+        try (InitializedMaster first = InitializedMaster.start(
+                directory.resolve("m1"), 15, "init --cluster-id eu" + intermediate("first", "first"))) {
             assertThat(first.ca.rootKey()).doesNotExist();
-            JoinClient.connect(first.join, first.token("orders")).enrollAgent("a", List.of(NETWORK + 21), directory.resolve("a"));
+            JoinClient.connect(first.join, first.token("orders"))
+                    .enrollAgent("a", List.of(NETWORK + 21), directory.resolve("a"));
             TlsContext enrolled = TlsContext.load(new TlsDirectory(directory.resolve("a")).settings(null, null));
 
-            openssl("b", " -CA second.crt -CAkey second.key -addext basicConstraints=CA:false"
-                    + " -addext subjectAltName=URI:ha-arbiter://eu/agent/orders/b");
+            openssl(
+                    "b",
+                    " -CA second.crt -CAkey second.key -addext basicConstraints=CA:false"
+                            + " -addext subjectAltName=URI:ha-arbiter://eu/agent/orders/b");
             Path chain = Files.writeString(
-                    directory.resolve("b.crt"), Files.readString(directory.resolve("second.crt")), StandardOpenOption.APPEND);
+                    directory.resolve("b.crt"),
+                    Files.readString(directory.resolve("second.crt")),
+                    StandardOpenOption.APPEND);
             assertThat(enrolled.validationError(Pem.readCertificates(chain))).isNull();
-            TlsContext external =
-                    TlsContext.load(new TlsSettings(chain, directory.resolve("b.key"), directory.resolve("root.crt"), true));
+            TlsContext external = TlsContext.load(
+                    new TlsSettings(chain, directory.resolve("b.key"), directory.resolve("root.crt"), true));
             assertThatThrownBy(() -> JoinTransport.of(external)
                             .call(List.of(first.join), JoinRoute.RENEW_AGENT, JoinRequest.newBuilder(), Duration.ZERO))
                     .hasMessageContaining("another CA has issued");
 
-            Path tokenFile = Files.writeString(directory.resolve("token"), first.token(null).text() + "\n");
+            Path tokenFile = Files.writeString(
+                    directory.resolve("token"), first.token(null).text() + "\n");
             String join = "join " + first.join + " --token-file " + tokenFile;
             assertThat(setUp(directory.resolve("m2"), 16, join).output()).contains("allows no further CA");
             try (InitializedMaster second =
                     InitializedMaster.start(directory.resolve("m2"), 16, join + intermediate("second", "second"))) {
                 assertThat(second.node.log().members()).hasSize(2);
                 Eventually.await("the stored roster", TIMEOUT)
-                        .until(() -> MasterSettings.read(directory.resolve("m1/ha-master.yaml")).masters().size() == 2);
+                        .until(() -> MasterSettings.read(directory.resolve("m1/ha-master.yaml"))
+                                        .masters()
+                                        .size()
+                                == 2);
             }
         }
     }
@@ -127,11 +150,18 @@ class MasterSetupIT {
     void joinedMasterRecoversAloneAndStillEnrollsAgents() throws Exception {
         Path survivor = directory.resolve("m2");
         try (InitializedMaster first = InitializedMaster.start(directory.resolve("m1"), 17, "init")) {
-            InitializedMaster.start(survivor, 18, "join " + first.join + " --token " + first.token(null).text()).close();
+            InitializedMaster.start(
+                            survivor,
+                            18,
+                            "join " + first.join + " --token "
+                                    + first.token(null).text())
+                    .close();
         }
-        new DisasterRecovery(MasterSettings.read(survivor.resolve("ha-master.yaml")), "alice", System.out).recover(false);
+        new DisasterRecovery(MasterSettings.read(survivor.resolve("ha-master.yaml")), "alice", System.out)
+                .recover(false);
         try (InitializedMaster second = new InitializedMaster(survivor)) {
-            Eventually.await("a roster of one", TIMEOUT).until(() -> second.ca.files().roster().masters().size() == 1);
+            Eventually.await("a roster of one", TIMEOUT)
+                    .until(() -> second.ca.files().roster().masters().size() == 1);
             assertThat(JoinClient.connect(second.join, second.token("orders"))
                             .enrollAgent("a", List.of(NETWORK + 22), directory.resolve("a"))
                             .masters())
@@ -150,11 +180,13 @@ class MasterSetupIT {
     }
 
     private String intermediate(String certificate, String key) {
-        return " --intermediate " + directory.resolve(certificate + ".crt") + " --intermediate-key " + directory.resolve(key + ".key");
+        return " --intermediate " + directory.resolve(certificate + ".crt") + " --intermediate-key "
+                + directory.resolve(key + ".key");
     }
 
     private void openssl(String name, String options) throws Exception {
-        String line = "openssl req -x509 -newkey rsa:2048 -nodes -days 900 -subj /O=Example/CN=NAME -keyout NAME.key -out NAME.crt";
+        String line =
+                "openssl req -x509 -newkey rsa:2048 -nodes -days 900 -subj /O=Example/CN=NAME -keyout NAME.key -out NAME.crt";
         Process process = new ProcessBuilder((line.replace("NAME", name) + options).split(" ", -1))
                 .directory(directory.toFile())
                 .redirectErrorStream(true)

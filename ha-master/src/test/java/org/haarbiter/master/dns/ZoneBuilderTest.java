@@ -10,7 +10,6 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.HostPort;
-import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -25,8 +24,6 @@ import org.haarbiter.master.core.state.Detection;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
-import org.haarbiter.master.core.state.EnrollmentEntries;
-import org.haarbiter.master.core.state.Enrollments;
 import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
@@ -376,11 +373,17 @@ class ZoneBuilderTest {
     void releasedGroupKeepsItsRecordsUntilItIsForgotten() {
         adopt("orders");
         commit(new SwitchEntries.SwitchCompleted("orders", 1, new TreeMap<>(), 2));
-        commit(new TransitionEntries.TransitionRequested("orders", new Transition.Request(Purpose.RELEASE, false, new TreeSet<>(), "me"), "trial", 3));
-        commit(new TransitionEntries.TransitionAdvanced("orders", 1, index, Transition.Stage.DETACHING, Transition.Assignment.plan(""), true, 4));
+        commit(new TransitionEntries.TransitionRequested(
+                "orders", new Transition.Request(Purpose.RELEASE, false, new TreeSet<>(), "me"), "trial", 3));
+        commit(new TransitionEntries.TransitionAdvanced(
+                "orders", 1, index, Transition.Stage.DETACHING, Transition.Assignment.plan(""), true, 4));
 
-        assertThat(resolve(commit(new TransitionEntries.GroupReleased("orders", 1, "me", 5)), "orders-rw")).containsExactly("10.0.0.1");
+        assertThat(resolve(commit(new TransitionEntries.GroupReleased("orders", 1, "me", 5)), "orders-rw"))
+                .containsExactly("10.0.0.1");
         assertThat(state.groups()).isEmpty();
-        assertThat(resolve(commit(new MemberEntries.GroupDeleted("orders", 0, "me", "clients have moved", 6)), "orders-rw")).isEmpty();
+        assertThat(resolve(
+                        commit(new MemberEntries.GroupDeleted("orders", 0, "me", "clients have moved", 6)),
+                        "orders-rw"))
+                .isEmpty();
     }
 }

@@ -199,9 +199,19 @@ final class MasterScenario {
                     "hand-over",
                     "take-over",
                     "delete" -> runCommand(line);
-            case "adopt" -> submit(requireLeader(line), new AdminCommand.Adopt(GROUP, line.arguments().contains("--no-switchover"),
-                    line.arguments().contains("--ignore-unmanaged-replicas"), "ann", "trial"));
-            case "release" -> submit(requireLeader(line), new AdminCommand.Release(GROUP, line.arguments().contains("--no-switchover"), "ann", "trial"));
+            case "adopt" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.Adopt(
+                                GROUP,
+                                line.arguments().contains("--no-switchover"),
+                                line.arguments().contains("--ignore-unmanaged-replicas"),
+                                "ann",
+                                "trial"));
+            case "release" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.Release(GROUP, line.arguments().contains("--no-switchover"), "ann", "trial"));
             case "register" -> submit(requireLeader(line), registerCommand(line));
             case "schedule" ->
                 submit(
@@ -238,7 +248,10 @@ final class MasterScenario {
                                         null,
                                         null,
                                         null,
-                                        drills.name().toLowerCase(Locale.ROOT), null, null, null),
+                                        drills.name().toLowerCase(Locale.ROOT),
+                                        null,
+                                        null,
+                                        null),
                                 "ann",
                                 "failover testing"));
             }
@@ -332,7 +345,8 @@ final class MasterScenario {
                             0,
                             NoSyncReplicaPolicy.WAIT,
                             Policy.DEFAULT_PRIORITY));
-                case "adoption" -> policies = policies.withAdoption(AdoptionMode.valueOf(parts[1].toUpperCase(Locale.ROOT)));
+                case "adoption" ->
+                    policies = policies.withAdoption(AdoptionMode.valueOf(parts[1].toUpperCase(Locale.ROOT)));
                 case "cooldown" -> {
                     int initialMillis = line.millis(parts[1], "a cooldown");
                     cooldown = new FailoverCooldown(initialMillis, 8 * initialMillis, 100 * initialMillis);
@@ -623,7 +637,10 @@ final class MasterScenario {
                                 null,
                                 null,
                                 null,
-                                null, null, null, null),
+                                null,
+                                null,
+                                null,
+                                null),
                         "ann",
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);

@@ -268,17 +268,23 @@ final class ScenarioAgent {
             case "disk-full" ->
                 problems = List.of(Problem.warning(ProblemCode.DISK_FULL, "The disk of " + value + " is full.", ""));
             case "sentinel" ->
-                problems = List.of(Problem.warning(ProblemCode.REDIS_SENTINEL_ATTACHED, "A Redis Sentinel at " + value + " monitors this server.", ""));
+                problems = List.of(Problem.warning(
+                        ProblemCode.REDIS_SENTINEL_ATTACHED,
+                        "A Redis Sentinel at " + value + " monitors this server.",
+                        ""));
             case "warning" -> problems = problems(Severity.WARNING, value);
             case "info" -> problems = problems(Severity.INFO, value);
             case "unreachable" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));
             case "denied" ->
                 setConnectivityFailures(value, ConnectivityFailure.rejected("the account can't log in there"));
-            case "changes" -> changes = Stream.of(value.split(",", -1))
-                    .map(change -> change.matches("[1-9]")
-                            ? new ServerChange("online_" + change, "OFF", "ON", Method.ONLINE, Integer.parseInt(change), "")
-                            : new ServerChange(change, "OFF", "ON", line.oneOf(Method.class, change, setting), 0, ""))
-                    .toList();
+            case "changes" ->
+                changes = Stream.of(value.split(",", -1))
+                        .map(change -> change.matches("[1-9]")
+                                ? new ServerChange(
+                                        "online_" + change, "OFF", "ON", Method.ONLINE, Integer.parseInt(change), "")
+                                : new ServerChange(
+                                        change, "OFF", "ON", line.oneOf(Method.class, change, setting), 0, ""))
+                        .toList();
             case "task-error" -> taskError = value.equals("none") ? "" : value.replace('_', ' ');
             case "source-resolves-to" -> sourceAddresses = List.of(address(value));
             case "purged" -> purged = value;
@@ -439,7 +445,16 @@ final class ScenarioAgent {
                         new Eligibility(blockers, connectivityFailures, GtidShorthand.expand(purged), lostMillis, empty)
                                 .withRejectsReads(rejectsReads)
                                 .withPrior(prior)
-                                .withConfig(config), finishedTask == null ? null : new PreparationStatus(finishedTask.id(), finishedTask.purpose(), changes, taskError, sourceAddresses, List.of())));
+                                .withConfig(config),
+                        finishedTask == null
+                                ? null
+                                : new PreparationStatus(
+                                        finishedTask.id(),
+                                        finishedTask.purpose(),
+                                        changes,
+                                        taskError,
+                                        sourceAddresses,
+                                        List.of())));
     }
 
     /**

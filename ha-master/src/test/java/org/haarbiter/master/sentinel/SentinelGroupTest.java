@@ -27,13 +27,26 @@ class SentinelGroupTest {
     /** A writable server if it has no source, and otherwise a connected replica. */
     private void report(String member, @Nullable String source, long nanos) {
         MemberReport report = new MemberReport(
-                new MemberReport.Identity("g", member, "north", "redis", PositionKind.REPLICATION_OFFSET, new HostPort(member, 6379)),
+                new MemberReport.Identity(
+                        "g", member, "north", "redis", PositionKind.REPLICATION_OFFSET, new HostPort(member, 6379)),
                 new ServerStatus(ServerState.RUNNING, "", "process", member, "7.0", source == null),
-                new ReplicationStatus(source == null ? null : new HostPort(source, 6379), source != null, source != null, "", "", -1, -1),
+                new ReplicationStatus(
+                        source == null ? null : new HostPort(source, 6379),
+                        source != null,
+                        source != null,
+                        "",
+                        "",
+                        -1,
+                        -1),
                 new MemberReport.Epochs(0, 0, 0, 0, 0),
                 new AckStatus(-1, 0, -1),
                 new MemberReport.DataStatus(true, false, "", false),
-                100, PeerLeaseStatus.NONE, WatchdogStatus.NONE, null, List.of(), Eligibility.UNKNOWN);
+                100,
+                PeerLeaseStatus.NONE,
+                WatchdogStatus.NONE,
+                null,
+                List.of(),
+                Eligibility.UNKNOWN);
         reports.put(member, ReceivedReport.next(null, report, nanos, nanos));
     }
 

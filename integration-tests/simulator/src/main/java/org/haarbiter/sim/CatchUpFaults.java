@@ -14,7 +14,8 @@ import org.haarbiter.master.core.state.SitePolicy;
  * the catch-up, the donor, a preferred replica or the masters often fail too. These faults have their own random stream.
  */
 final class CatchUpFaults {
-    private static final Pattern REMEDY = Pattern.compile("override the promotion policy, run 'hactl promote \\S+ (\\S+)");
+    private static final Pattern REMEDY =
+            Pattern.compile("override the promotion policy, run 'hactl promote \\S+ (\\S+)");
 
     private final World world;
     private final FaultInjector faults;
@@ -54,12 +55,18 @@ final class CatchUpFaults {
         }
         schedule(3_000, 6_000, this::failPrimary);
         SimServer primary = group.server(committed.primary());
-        String preferred = committed.replicas().get(random.nextInt(committed.replicas().size())).name();
+        String preferred = committed
+                .replicas()
+                .get(random.nextInt(committed.replicas().size()))
+                .name();
         TreeMap<String, Long> priorities = new TreeMap<>();
         committed.members().keySet().forEach(name -> priorities.put(name, 50L * random.nextInt(8)));
         priorities.put(preferred, 1L);
-        SitePolicy sitePolicy = random.percent(50) ? SitePolicy.ANY : random.percent(60) ? SitePolicy.PREFER_SAME : SitePolicy.SAME_ONLY;
-        PolicyPatch patch = new PolicyPatch(null, null, null, null, null, null, sitePolicy.label(), 20L + random.nextInt(1_500), priorities);
+        SitePolicy sitePolicy = random.percent(50)
+                ? SitePolicy.ANY
+                : random.percent(60) ? SitePolicy.PREFER_SAME : SitePolicy.SAME_ONLY;
+        PolicyPatch patch = new PolicyPatch(
+                null, null, null, null, null, null, sitePolicy.label(), 20L + random.nextInt(1_500), priorities);
         world.command(new AdminCommand.SetPolicy(group.name, patch, "operator", "latency"));
         cut(primary.name, preferred);
         schedule(100, 450, () -> {
@@ -74,7 +81,8 @@ final class CatchUpFaults {
     private void disturbCatchUp() {
         schedule(2, 20, this::disturbCatchUp);
         Group committed = world.committed(group);
-        Phase.CatchUp catchUp = committed != null && committed.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
+        Phase.CatchUp catchUp =
+                committed != null && committed.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
         if (committed == null || catchUp == null || committed.epoch() == disturbedEpoch) {
             return;
         }

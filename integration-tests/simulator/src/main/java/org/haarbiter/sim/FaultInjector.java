@@ -932,7 +932,10 @@ final class FaultInjector {
                         20L,
                         random.percent(50) ? "wait" : "degrade",
                         null,
-                        null, null, null, null),
+                        null,
+                        null,
+                        null,
+                        null),
                 "operator",
                 "test"));
     }

@@ -305,8 +305,14 @@ final class SimAgent extends SimProcess {
         PreparationTask task = goal == null ? null : goal.task();
         if (task != null) {
             // Simulated servers have no settings to change.
-            heartbeat = new Heartbeat(heartbeat.session(), heartbeat.sequence(), heartbeat.probedAfterSequence(),
-                    heartbeat.report().withPreparation(new PreparationStatus(task.id(), task.purpose(), List.of(), "", List.of(), List.of())));
+            heartbeat = new Heartbeat(
+                    heartbeat.session(),
+                    heartbeat.sequence(),
+                    heartbeat.probedAfterSequence(),
+                    heartbeat
+                            .report()
+                            .withPreparation(new PreparationStatus(
+                                    task.id(), task.purpose(), List.of(), "", List.of(), List.of())));
         }
         SimMaster lastLeader = leader;
         boolean toLeader = !due && lastLeader != null && lastLeader.isUp();

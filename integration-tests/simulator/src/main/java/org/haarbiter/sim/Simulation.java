@@ -146,7 +146,7 @@ public final class Simulation {
                     random.percent(40) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                     Policy.DEFAULT_PRIORITY,
                     DrillPolicy.KILL,
- PromotionPolicy.DEFAULT);
+                    PromotionPolicy.DEFAULT);
         }
         return random.percent(50)
                 ? Policy.AVAILABLE
@@ -157,7 +157,7 @@ public final class Simulation {
                         NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
- PromotionPolicy.DEFAULT);
+                        PromotionPolicy.DEFAULT);
     }
 
     private static Policy randomAsyncPolicy(SeededRandom random) {
@@ -170,7 +170,7 @@ public final class Simulation {
                         random.percent(70) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
- PromotionPolicy.DEFAULT);
+                        PromotionPolicy.DEFAULT);
     }
 
     private static void runPhases(long seed, World world, SeededRandom random, boolean massFailure) {

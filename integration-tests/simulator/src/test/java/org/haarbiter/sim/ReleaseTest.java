@@ -40,8 +40,13 @@ class ReleaseTest {
             run(world, world.eventQueue.now() + 5 * SECOND);
 
             assertThat(world.committed(group)).as("seed %s", seed).isNull();
-            assertThat(world.invariants.latestState().runningTransition(group.name)).as("seed %s", seed).isNull();
-            assertThat(group.servers).as("seed %s", seed).filteredOn(server -> server.writable).containsExactly(primary);
+            assertThat(world.invariants.latestState().runningTransition(group.name))
+                    .as("seed %s", seed)
+                    .isNull();
+            assertThat(group.servers)
+                    .as("seed %s", seed)
+                    .filteredOn(server -> server.writable)
+                    .containsExactly(primary);
             assertThat(primary.requiredAcks).as("seed %s", seed).isZero();
         }
     }

@@ -118,7 +118,11 @@ class LayersTest {
             .resideInAPackage("org.haarbiter.cli..")
             .should()
             .dependOnClassesThat()
-            .resideInAnyPackage("org.haarbiter.agent.core..", "org.haarbiter.agent.daemon..", "org.haarbiter.master..", "org.haarbiter.dns..");
+            .resideInAnyPackage(
+                    "org.haarbiter.agent.core..",
+                    "org.haarbiter.agent.daemon..",
+                    "org.haarbiter.master..",
+                    "org.haarbiter.dns..");
 
     /** {@code hactl inspect} shares the agent's checks. No other command may pay for loading them. */
     @ArchTest

@@ -54,27 +54,36 @@ class AdoptReleaseIT {
     @Test
     void adoptsAndReleasesTwoMembersWithoutBlockingCommits() throws Exception {
         startGroup("a", "b");
-        assertThat(hactl(0, "adopt", "orders", "--dry-run")).contains("restart_setting", "without a timeout", "--no-switchover");
+        assertThat(hactl(0, "adopt", "orders", "--dry-run"))
+                .contains("restart_setting", "without a timeout", "--no-switchover");
         assertThat(hactl(ExitCode.USAGE, "adopt", "orders")).contains("--yes");
-        assertThat(hactl(ExitCode.USAGE, "adopt", "--all", "--concurrency", "0")).contains("1 to 100");
+        assertThat(hactl(ExitCode.USAGE, "adopt", "--all", "--concurrency", "0"))
+                .contains("1 to 100");
         hactl(ExitCode.NOT_FOUND, "adopt", "orders", "other", "--yes");
         assertThat(arbiter.server("b").preparer().applied()).isEmpty();
 
-        assertThat(hactl(0, "adopt", "--all", "--yes", "--no-switchover")).contains("the primary is a", "still needs a restart");
+        assertThat(hactl(0, "adopt", "--all", "--yes", "--no-switchover"))
+                .contains("the primary is a", "still needs a restart");
         CountDownLatch start = arbiter.server("a").preparer().delayStart();
         CompletableFuture<String> adoption = CompletableFuture.supplyAsync(() -> hactl(0, "adopt", "orders", "--yes"));
         awaitStopped("a");
-        assertThat(arbiter.server("b").write("while the only replica restarts", 10)).isTrue();
+        assertThat(arbiter.server("b").write("while the only replica restarts", 10))
+                .isTrue();
         start.countDown();
         assertThat(adoption.get()).contains("the primary is b");
-        assertThat(Objects.requireNonNull(arbiter.master(arbiter.awaitLeader()).loop().group("orders")).requiredAcks()).isEqualTo(1);
+        assertThat(Objects.requireNonNull(
+                                arbiter.master(arbiter.awaitLeader()).loop().group("orders"))
+                        .requiredAcks())
+                .isEqualTo(1);
 
         assertThat(hactl(0, "release", "orders", "--yes")).contains("released; the primary is a");
         assertRestored();
         assertThat(arbiter.server("a").payloads()).contains("while the only replica restarts");
         assertThat(arbiter.dns.addresses("orders-rw")).containsExactly(MemoryArbiter.host(1));
         hactl(0, "group", "forget", "orders", "--yes", "--reason", "clients have moved");
-        arbiter.await("the names to be removed", () -> arbiter.dns.addresses("orders-rw").isEmpty());
+        arbiter.await(
+                "the names to be removed",
+                () -> arbiter.dns.addresses("orders-rw").isEmpty());
 
         hactl(0, "adopt", "orders", "--yes", "--no-switchover");
         arbiter.server("a").kill();
@@ -86,7 +95,8 @@ class AdoptReleaseIT {
         startGroup("a", "b", "c");
         CountDownLatch startB = arbiter.server("b").preparer().delayStart();
         CountDownLatch startC = arbiter.server("c").preparer().delayStart();
-        CompletableFuture<String> adoption = CompletableFuture.supplyAsync(() -> hactl(ExitCode.INCOMPLETE, "adopt", "orders", "--yes"));
+        CompletableFuture<String> adoption =
+                CompletableFuture.supplyAsync(() -> hactl(ExitCode.INCOMPLETE, "adopt", "orders", "--yes"));
         awaitStopped("b");
         arbiter.stopAgent("b");
         arbiter.stopMaster(arbiter.awaitLeader());
@@ -111,8 +121,10 @@ class AdoptReleaseIT {
 
         arbiter.server("z").setPartitioned(false);
         awaitReport("z", MemberReport::receiving);
-        assertThat(hactl(0, "adopt", "--all", "--yes", "--concurrency", "1")).containsSubsequence("orders: adopted;", "shop: restarting", "shop: adopted;");
-        assertThat(hactl(0, "release", "--all", "--yes")).containsSubsequence("shop: restarting", "orders: released; the primary is a");
+        assertThat(hactl(0, "adopt", "--all", "--yes", "--concurrency", "1"))
+                .containsSubsequence("orders: adopted;", "shop: restarting", "shop: adopted;");
+        assertThat(hactl(0, "release", "--all", "--yes"))
+                .containsSubsequence("shop: restarting", "orders: released; the primary is a");
     }
 
     private void assertRestored() throws InterruptedException {
@@ -137,17 +149,31 @@ class AdoptReleaseIT {
     }
 
     private void awaitReport(String member, Predicate<MemberReport> expected) {
-        arbiter.await("a report of " + member, () -> arbiter.master(arbiter.awaitLeader()).loop()
-                .query(core -> core.groups().stream().map(group -> core.reportsOf(group).get(member)).anyMatch(last -> last != null && expected.test(last.report())))
-                .join());
+        arbiter.await(
+                "a report of " + member,
+                () -> arbiter.master(arbiter.awaitLeader())
+                        .loop()
+                        .query(core -> core.groups().stream()
+                                .map(group -> core.reportsOf(group).get(member))
+                                .anyMatch(last -> last != null && expected.test(last.report())))
+                        .join());
     }
 
     private String hactl(int expectedExitCode, String... arguments) {
-        String masters = Stream.of("m1", "m2", "m3").map(name -> arbiter.addresses(name).admin().toString()).collect(Collectors.joining(","));
+        String masters = Stream.of("m1", "m2", "m3")
+                .map(name -> arbiter.addresses(name).admin().toString())
+                .collect(Collectors.joining(","));
         StringWriter output = new StringWriter();
         PrintWriter writer = new PrintWriter(output);
         int exitCode = Hactl.run(
-                new CliEnvironment(Map.of("HA_MASTERS", masters), List.of(), "ann@desk", false, new BufferedReader(new StringReader("")), writer, writer),
+                new CliEnvironment(
+                        Map.of("HA_MASTERS", masters),
+                        List.of(),
+                        "ann@desk",
+                        false,
+                        new BufferedReader(new StringReader("")),
+                        writer,
+                        writer),
                 arguments);
         assertThat(exitCode).as(output.toString()).isEqualTo(expectedExitCode);
         return output.toString();

@@ -96,8 +96,7 @@ final class MemoryArbiter implements AutoCloseable {
         this.timing = timing;
         for (int i = 1; i <= masterCount; i++) {
             addresses.put(
-                    "m" + i,
-                    new MasterAddresses(freeAddress(), freeAddress(), freeAddress(), "", freeAddress(), null));
+                    "m" + i, new MasterAddresses(freeAddress(), freeAddress(), freeAddress(), "", freeAddress(), null));
         }
     }
 
@@ -203,7 +202,8 @@ final class MemoryArbiter implements AutoCloseable {
         agents.put(
                 name,
                 new AgentNode(
-                        new MemberIdentity(group,
+                        new MemberIdentity(
+                                group,
                                 name,
                                 "here",
                                 server.address(),
@@ -213,9 +213,7 @@ final class MemoryArbiter implements AutoCloseable {
                         timing,
                         0,
                         directory.resolve("agent-" + name),
-                        addresses.values().stream()
-                                .map(MasterAddresses::agents)
-                                .toList(),
+                        addresses.values().stream().map(MasterAddresses::agents).toList(),
                         tlsSettings == null ? null : TlsContext.load(tlsSettings),
                         WatchdogReporter.none()));
     }

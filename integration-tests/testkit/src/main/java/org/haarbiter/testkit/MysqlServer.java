@@ -155,7 +155,8 @@ public final class MysqlServer extends ChildSqlServer {
         text.append("admin_port=").append(adminPort()).append('\n');
         String settings = text.toString();
         if (legacyPlugins) {
-            settings = settings.replace("sync_source", "sync_master").replaceAll("(sync|wait_no|wait_for)_replica", "$1_slave");
+            settings = settings.replace("sync_source", "sync_master")
+                    .replaceAll("(sync|wait_no|wait_for)_replica", "$1_slave");
         }
         return settings + commonConfiguration();
     }

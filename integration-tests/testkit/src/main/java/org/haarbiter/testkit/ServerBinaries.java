@@ -89,8 +89,8 @@ public final class ServerBinaries {
         }
         Program program = find("mysql-8", variable, "mysqld", "--version", 8, minor, false, installed);
         if (!program.version().startsWith("8." + minor + ".")) {
-            throw new IllegalStateException(
-                    program.path() + " is MySQL " + program.version() + " (must be 8." + minor + "). Check " + variable);
+            throw new IllegalStateException(program.path() + " is MySQL " + program.version() + " (must be 8." + minor
+                    + "). Check " + variable);
         }
         return Optional.of(program);
     }

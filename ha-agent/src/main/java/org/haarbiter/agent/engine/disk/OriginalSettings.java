@@ -8,8 +8,8 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
-import java.util.Properties;
 import java.util.NavigableMap;
+import java.util.Properties;
 import java.util.TreeMap;
 import org.haarbiter.agent.engine.EngineException;
 
@@ -74,13 +74,17 @@ public final class OriginalSettings {
         StringWriter text = new StringWriter();
         try {
             properties.store(text, "The server's settings before its adoption. 'hactl release' restores them.");
-            DurableFiles.replace(file, text.toString(), PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+            DurableFiles.replace(
+                    file,
+                    text.toString(),
+                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         } catch (IOException e) {
             throw failure("write", e);
         }
     }
 
     private EngineException failure(String verb, Exception cause) {
-        return new EngineException("cannot " + verb + " the server's original settings in " + file + ": " + cause, cause);
+        return new EngineException(
+                "cannot " + verb + " the server's original settings in " + file + ": " + cause, cause);
     }
 }

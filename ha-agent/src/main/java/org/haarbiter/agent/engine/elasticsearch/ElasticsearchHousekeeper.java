@@ -520,7 +520,8 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         int nodeDefault = setting(stored, "defaults", ElasticsearchClusterState.INITIAL_RECOVERIES)
                 .asInt(0);
         // A value that replaces 0 outlasts a release, because no new index could start without it.
-        String copied = nodeDefault > 0 ? ",\"" + ElasticsearchClusterState.COPIED_RECOVERIES + "\":" + nodeDefault : "";
+        String copied =
+                nodeDefault > 0 ? ",\"" + ElasticsearchClusterState.COPIED_RECOVERIES + "\":" + nodeDefault : "";
         return copied + ",\"" + ElasticsearchClusterState.INITIAL_RECOVERIES + "\":"
                 + (nodeDefault > 0 ? nodeDefault : DEFAULT_RECOVERIES);
     }

@@ -34,24 +34,44 @@ final class ElasticsearchPreparer implements ServerPreparer {
         }
         JsonNode stored;
         try {
-            stored = client.request(settings.address(), "GET", ElasticsearchClusterState.SETTINGS_PATH, "", System.nanoTime() + timeout.toNanos());
+            stored = client.request(
+                    settings.address(),
+                    "GET",
+                    ElasticsearchClusterState.SETTINGS_PATH,
+                    "",
+                    System.nanoTime() + timeout.toNanos());
         } catch (HttpClientException e) {
             throw new EngineException("reading the cluster's settings: " + e.getMessage(), e);
         }
-        List<String> names = new ArrayList<>(List.of(ElasticsearchClusterState.INCARNATION, ElasticsearchClusterState.MISMATCH, ElasticsearchClusterState.COPIED_RECOVERIES));
-        if (value(stored, ElasticsearchClusterState.COPIED_RECOVERIES).equals(value(stored, ElasticsearchClusterState.INITIAL_RECOVERIES))) {
+        List<String> names = new ArrayList<>(List.of(
+                ElasticsearchClusterState.INCARNATION,
+                ElasticsearchClusterState.MISMATCH,
+                ElasticsearchClusterState.COPIED_RECOVERIES));
+        if (value(stored, ElasticsearchClusterState.COPIED_RECOVERIES)
+                .equals(value(stored, ElasticsearchClusterState.INITIAL_RECOVERIES))) {
             names.add(ElasticsearchClusterState.INITIAL_RECOVERIES);
         }
         names.removeIf(name -> value(stored, name).isEmpty());
-        if (!names.isEmpty() && stored.path("persistent").path(ElasticsearchClusterState.READ_ONLY).asBoolean()) {
+        if (!names.isEmpty()
+                && stored.path("persistent")
+                        .path(ElasticsearchClusterState.READ_ONLY)
+                        .asBoolean()) {
             throw new EngineException("The cluster is fenced by " + ElasticsearchClusterState.READ_ONLY
                     + ", so its settings cannot be restored. Wait until it has rejoined its group.");
         }
-        return names.stream().map(name -> new ServerChange(name, value(stored, name), "", Method.ONLINE, 1,
-                name.equals(ElasticsearchClusterState.INCARNATION)
-                        ? "The aliases stay writable only on the primary. If elasticsearch.yml sets " + ElasticsearchClusterState.INITIAL_RECOVERIES
-                                + " to 0, remove that line: no agent starts the shards after a restart of all nodes."
-                        : "")).toList();
+        return names.stream()
+                .map(name -> new ServerChange(
+                        name,
+                        value(stored, name),
+                        "",
+                        Method.ONLINE,
+                        1,
+                        name.equals(ElasticsearchClusterState.INCARNATION)
+                                ? "The aliases stay writable only on the primary. If elasticsearch.yml sets "
+                                        + ElasticsearchClusterState.INITIAL_RECOVERIES
+                                        + " to 0, remove that line: no agent starts the shards after a restart of all nodes."
+                                : ""))
+                .toList();
     }
 
     private static String scope(String name) {
@@ -66,7 +86,9 @@ final class ElasticsearchPreparer implements ServerPreparer {
     public void applyOnline(Purpose purpose, int stage, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         ObjectNode body = JsonNodeFactory.instance.objectNode();
-        plan(purpose, timeout).forEach(change -> body.withObjectProperty(scope(change.setting())).putNull(change.setting()));
+        plan(purpose, timeout)
+                .forEach(change ->
+                        body.withObjectProperty(scope(change.setting())).putNull(change.setting()));
         if (body.isEmpty()) {
             return;
         }

@@ -38,5 +38,10 @@ public record TopologyNode(
      * @param lagSeconds null if unknown
      */
     public record Source(
-            HostPort address, String replicationId, boolean receiving, boolean applying, String error, @Nullable Long lagSeconds) {}
+            HostPort address,
+            String replicationId,
+            boolean receiving,
+            boolean applying,
+            String error,
+            @Nullable Long lagSeconds) {}
 }

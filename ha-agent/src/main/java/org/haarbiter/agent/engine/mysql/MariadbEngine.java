@@ -346,7 +346,12 @@ public final class MariadbEngine extends SqlEngine {
                         + " AND STATE LIKE 'Waiting for semi-sync ACK%'",
                 deadline);
         for (int i = 0; appliers != null && i < appliers.get(0).size(); i++) {
-            fences.attempt("killing a waiting applier", false, target, "KILL " + appliers.get(0).text(i, 0), deadline);
+            fences.attempt(
+                    "killing a waiting applier",
+                    false,
+                    target,
+                    "KILL " + appliers.get(0).text(i, 0),
+                    deadline);
         }
     }
 

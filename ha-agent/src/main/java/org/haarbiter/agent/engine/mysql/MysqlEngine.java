@@ -173,8 +173,10 @@ public final class MysqlEngine extends SqlEngine {
                 && settings.text(0, "SOURCE_WAITS").equals("1")
                 && settings.text(0, "SOURCE_POINT").equals("AFTER_SYNC")
                 && settings.number(0, "SOURCE_TIMEOUT", 0) >= UNLIMITED_TIMEOUT_MILLIS
-                && counters.variable(plugins.translate("Rpl_semi_sync_source_status")).equals("ON")
-                && !driftDetector.wasDisabledExternally(counters.number(plugins.translate("Rpl_semi_sync_source_no_times"), -1));
+                && counters.variable(plugins.translate("Rpl_semi_sync_source_status"))
+                        .equals("ON")
+                && !driftDetector.wasDisabledExternally(
+                        counters.number(plugins.translate("Rpl_semi_sync_source_no_times"), -1));
         return new ReplicaStatus(
                 configured ? new HostPort(channel.text(0, "HOST"), (int) channel.number(0, "PORT", 0)) : null,
                 receiver,
@@ -191,7 +193,9 @@ public final class MysqlEngine extends SqlEngine {
                 new ReplicaStatus.SemiSyncState(
                         settings.text(0, "REPLICA_ENABLED").equals("1"),
                         sourceEnabled,
-                        plugins.sourceLoaded() ? (int) counters.number(plugins.translate("Rpl_semi_sync_source_clients"), -1) : -1,
+                        plugins.sourceLoaded()
+                                ? (int) counters.number(plugins.translate("Rpl_semi_sync_source_clients"), -1)
+                                : -1,
                         waitsForAcks ? (int) settings.number(0, "SOURCE_COUNT", 0) : 0,
                         counters.number(plugins.translate("Rpl_semi_sync_source_wait_sessions"), 0),
                         counters.number(plugins.translate("Rpl_semi_sync_source_yes_tx"), 0)),
@@ -255,7 +259,11 @@ public final class MysqlEngine extends SqlEngine {
             plugins.check(found);
             plugins.checkUpgrade(session.serverVersion(), found);
         });
-        MysqlEligibilityChecks.checkDynamicSettings(checks, settings().agent().user(), observer.hasSource(), !runningEvents.isManaged() || runningEvents.schedulerRuns());
+        MysqlEligibilityChecks.checkDynamicSettings(
+                checks,
+                settings().agent().user(),
+                observer.hasSource(),
+                !runningEvents.isManaged() || runningEvents.schedulerRuns());
         EventScheduler.check(checks, runningEvents);
     }
 
@@ -387,7 +395,9 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
-        if (request.requiredAcks() > 0 && !plugins.sourceLoaded() && !rereadPlugins(deadline).sourceLoaded()) {
+        if (request.requiredAcks() > 0
+                && !plugins.sourceLoaded()
+                && !rereadPlugins(deadline).sourceLoaded()) {
             throw pluginMissing("enabling writes with semi-sync");
         }
         ReplicaStatus status = observer.lastReplication();
@@ -580,8 +590,9 @@ public final class MysqlEngine extends SqlEngine {
 
     /** Reads the plugins again: one may have been installed since the last housekeeping round. */
     private SemiSyncPlugins rereadPlugins(long deadline) throws EngineException {
-        SemiSyncPlugins loaded = SemiSyncPlugins.of(
-                commands.run("checking the semi-sync plugins", SemiSyncPlugins.SQL, deadline).get(0));
+        SemiSyncPlugins loaded =
+                SemiSyncPlugins.of(commands.run("checking the semi-sync plugins", SemiSyncPlugins.SQL, deadline)
+                        .get(0));
         plugins = loaded;
         return loaded;
     }
@@ -595,7 +606,9 @@ public final class MysqlEngine extends SqlEngine {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "replicating from " + request.source();
         rebuilds.requireCompleteData(operation);
-        if (request.sendsAcks() && !plugins.replicaLoaded() && !rereadPlugins(deadline).replicaLoaded()) {
+        if (request.sendsAcks()
+                && !plugins.replicaLoaded()
+                && !rereadPlugins(deadline).replicaLoaded()) {
             throw pluginMissing(operation + " with semi-sync");
         }
         evictor.awaitPendingStatement(operation, deadline);
@@ -740,12 +753,12 @@ public final class MysqlEngine extends SqlEngine {
     private void repoint(HostPort source, ReplicaStatus status, String semiSyncSql, String operation, long deadline)
             throws EngineException {
         // Set the account too: the agents' connectivity checks have tested the login with the configured one.
-        String changeSourceSql =
-                "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(source.host()) + ", SOURCE_PORT="
-                        + source.port() + ", SOURCE_USER="
-                        + SqlLiterals.quote(settings().replication().user()) + ", SOURCE_PASSWORD="
-                        + SqlLiterals.quote(settings().replication().password()) + ", GET_SOURCE_PUBLIC_KEY=1, " + RETRY_OPTIONS
-                        + settings().replicationTls().sourceOptions("SOURCE");
+        String changeSourceSql = "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(source.host())
+                + ", SOURCE_PORT="
+                + source.port() + ", SOURCE_USER="
+                + SqlLiterals.quote(settings().replication().user()) + ", SOURCE_PASSWORD="
+                + SqlLiterals.quote(settings().replication().password()) + ", GET_SOURCE_PUBLIC_KEY=1, " + RETRY_OPTIONS
+                + settings().replicationTls().sourceOptions("SOURCE");
         if (status.source() != null) {
             // While the applier runs, the unapplied relay log survives the change.
             String startApplierSql = status.applierRunning() ? "" : START_APPLIER + ";";

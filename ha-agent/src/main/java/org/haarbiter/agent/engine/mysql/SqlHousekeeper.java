@@ -148,7 +148,8 @@ final class SqlHousekeeper {
                     boolean primary = observation != null && observation.writable() && currentSource == null;
                     boolean becamePrimary = primary && !wasPrimary;
                     wasPrimary = primary;
-                    if (checksOutdated.getAndSet(false) || newProcess
+                    if (checksOutdated.getAndSet(false)
+                            || newProcess
                             || sourceChanged
                             || becamePrimary
                             || configChecker.isIncomplete()

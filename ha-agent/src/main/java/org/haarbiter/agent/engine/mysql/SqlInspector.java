@@ -43,10 +43,14 @@ import org.jspecify.annotations.Nullable;
  * @param mariadb true if the password itself must never be sent to an unverified server, which MariaDB does not need
  * @param timeout for each login and each check
  */
-public record SqlInspector(Credentials account, @Nullable Path ca, boolean mariadb, Duration timeout) implements ServerInspector {
+public record SqlInspector(Credentials account, @Nullable Path ca, boolean mariadb, Duration timeout)
+        implements ServerInspector {
     /** The problems that an adoption plan removes, whichever check reports them. */
     private static final Set<ProblemCode> PLANNED_CODES = Set.of(
-            ProblemCode.BINLOG_DISABLED, ProblemCode.BINLOG_FORMAT_NOT_ROW, ProblemCode.GTID_DISABLED, ProblemCode.SEMI_SYNC_PLUGIN_MISSING);
+            ProblemCode.BINLOG_DISABLED,
+            ProblemCode.BINLOG_FORMAT_NOT_ROW,
+            ProblemCode.GTID_DISABLED,
+            ProblemCode.SEMI_SYNC_PLUGIN_MISSING);
 
     @Override
     public TopologyNode locate(HostPort address) throws InspectionException {
@@ -73,8 +77,10 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
         checks.run(server.source() != null);
         checks.require("discovery of replicas", "PROCESS");
         checks.runAdvisory("external channels", (connection, deadline, found) -> {
-            UnmanagedChannels.Dialect channels = dialect == SqlDialect.MYSQL ? new MysqlChannels() : new MariadbChannels();
-            for (UnmanagedChannels.Channel channel : channels.parseChannels(connection.run(channels.listSql(), deadline).get(0))) {
+            UnmanagedChannels.Dialect channels =
+                    dialect == SqlDialect.MYSQL ? new MysqlChannels() : new MariadbChannels();
+            for (UnmanagedChannels.Channel channel : channels.parseChannels(
+                    connection.run(channels.listSql(), deadline).get(0))) {
                 if (server.source() == null) {
                     found.addProblem(UnmanagedChannels.leftBehindProblem(channel));
                 }
@@ -85,11 +91,15 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
         });
         List<Problem> problems = new ArrayList<>();
         List<Problem> resolved = new ArrayList<>();
-        checks.problems().forEach(problem -> (PLANNED_CODES.contains(problem.code()) ? resolved : problems).add(problem));
-        checks.durabilityProblems().forEach(problem -> (problem.code() == ProblemCode.SETTING_NOT_PERSISTED ? problems : resolved).add(problem));
+        checks.problems()
+                .forEach(problem -> (PLANNED_CODES.contains(problem.code()) ? resolved : problems).add(problem));
+        checks.durabilityProblems()
+                .forEach(problem ->
+                        (problem.code() == ProblemCode.SETTING_NOT_PERSISTED ? problems : resolved).add(problem));
         String rejection = plan.rejection();
         if (rejection != null) {
-            problems.add(Problem.critical(ProblemCode.SERVER_NOT_READY, "An adoption would be rejected. " + rejection, ""));
+            problems.add(
+                    Problem.critical(ProblemCode.SERVER_NOT_READY, "An adoption would be rejected. " + rejection, ""));
         }
         String dataDirectory = variables.variable("datadir");
         boolean superReadOnly = variables.variable("super_read_only").equals("ON");
@@ -102,18 +112,31 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
                 results.get(1).isEmpty() ? 0 : results.get(1).number(0, "Value", 0),
                 rejection == null ? plan.changes() : null,
                 effects(dialect),
-                Map.of("socket", Path.of(dataDirectory).resolve(variables.variable("socket")).toString(), "data-directory", dataDirectory, "manage-events", true),
+                Map.of(
+                        "socket",
+                        Path.of(dataDirectory)
+                                .resolve(variables.variable("socket"))
+                                .toString(),
+                        "data-directory",
+                        dataDirectory,
+                        "manage-events",
+                        true),
                 (agent, replication) -> Map.of(
-                        "accounts.sql", accountScript(SqlAccounts.create(dialect, version, agent, replication), superReadOnly),
-                        "accounts-undo.sql", accountScript(SqlAccounts.drop(agent.user(), replication.user()), superReadOnly),
+                        "accounts.sql",
+                                accountScript(SqlAccounts.create(dialect, version, agent, replication), superReadOnly),
+                        "accounts-undo.sql",
+                                accountScript(SqlAccounts.drop(agent.user(), replication.user()), superReadOnly),
                         "online.sql", plan.statements(),
                         "online-undo.sql", plan.undoStatements(),
-                        "zz-ha-arbiter.cnf", Stream.concat(Stream.of("[mysqld]"), plan.configLines().stream()).toList()));
+                        "zz-ha-arbiter.cnf",
+                                Stream.concat(Stream.of("[mysqld]"), plan.configLines().stream())
+                                        .toList()));
     }
 
     private static List<String> effects(SqlDialect dialect) {
         return List.of(
-                "Each commit waits until " + (dialect == SqlDialect.MYSQL ? "the faster half of the replicas (rounded up)" : "one replica")
+                "Each commit waits until "
+                        + (dialect == SqlDialect.MYSQL ? "the faster half of the replicas (rounded up)" : "one replica")
                         + " has received it (semi-sync replication).",
                 "This wait has no timeout: by default, commits block while no replica is left (see on-no-sync-replica).",
                 "A switch disconnects the old primary's clients. They must find the new one by DNS or through a load balancer.",
@@ -129,7 +152,8 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
         return lines.stream().map(sql -> sql + ";").toList();
     }
 
-    private <T> T withSession(HostPort address, ReconnectingMysqlConnection.SessionTask<T> task) throws InspectionException {
+    private <T> T withSession(HostPort address, ReconnectingMysqlConnection.SessionTask<T> task)
+            throws InspectionException {
         try (MysqlConnection session = TcpSessions.open(address, verifier(), account, deadline())) {
             String rejection = SqlDialect.ofVersion(session.serverVersion()).versionRejection(session.serverVersion());
             if (rejection != null) {
@@ -143,13 +167,16 @@ public record SqlInspector(Credentials account, @Nullable Path ca, boolean maria
             }
             throw new InspectionException(
                     InspectionException.Kind.DENIED,
-                    e.getMessage() + (e.code() != MysqlConnection.UNKNOWN_PLUGIN ? ""
-                            : " (the account must use mysql_native_password, or caching_sha2_password with mysql://)"),
+                    e.getMessage()
+                            + (e.code() != MysqlConnection.UNKNOWN_PLUGIN
+                                    ? ""
+                                    : " (the account must use mysql_native_password, or caching_sha2_password with mysql://)"),
                     e);
         } catch (IOException | GeneralSecurityException e) {
             throw InspectionException.unreachable(e);
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
-            throw new InspectionException(InspectionException.Kind.UNREACHABLE, "unexpected response (is it a proxy?): " + e, e);
+            throw new InspectionException(
+                    InspectionException.Kind.UNREACHABLE, "unexpected response (is it a proxy?): " + e, e);
         }
     }
 

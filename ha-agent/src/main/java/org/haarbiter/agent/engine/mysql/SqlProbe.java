@@ -242,7 +242,8 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
                 throw greetingFailure(e);
             }
             String version = connection.serverVersion();
-            String tooOld = version.isEmpty() ? null : SqlDialect.ofVersion(version).versionRejection(version);
+            String tooOld =
+                    version.isEmpty() ? null : SqlDialect.ofVersion(version).versionRejection(version);
             if (tooOld != null) {
                 throw ProbeException.loginRejected(ServerState.UNKNOWN, tooOld);
             }
@@ -269,7 +270,8 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     public Observation read(long deadlineNanos) throws ProbeException {
         ProbeResult probe;
         try {
-            QueryResult rows = Objects.requireNonNull(session).await(deadlineNanos).get(0);
+            QueryResult rows =
+                    Objects.requireNonNull(session).await(deadlineNanos).get(0);
             if (versionRejection != null) {
                 return unsupportedServer(rows, versionRejection);
             }
@@ -286,7 +288,8 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         monitor.recordWritable(writable);
         String instance = Objects.requireNonNull(monitor.server()).instance();
         return Observation.ofUnsupportedVersion(
-                new ServerStatus(ServerState.RUNNING, "", instance, rows.text(0, 0), rows.text(0, 1), writable), reason);
+                new ServerStatus(ServerState.RUNNING, "", instance, rows.text(0, 0), rows.text(0, 1), writable),
+                reason);
     }
 
     private ProbeException toProbeException(MysqlException e) {

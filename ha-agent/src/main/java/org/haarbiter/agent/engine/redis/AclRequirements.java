@@ -109,7 +109,10 @@ final class AclRequirements {
     /** The rule for a password as {@code ACL LIST} shows it, which is its hash. */
     static String passwordRule(String password) {
         try {
-            return "#" + HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(password.getBytes(StandardCharsets.UTF_8)));
+            return "#"
+                    + HexFormat.of()
+                            .formatHex(MessageDigest.getInstance("SHA-256")
+                                    .digest(password.getBytes(StandardCharsets.UTF_8)));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("this JVM does not support SHA-256", e);
         }
@@ -117,10 +120,11 @@ final class AclRequirements {
 
     /** An account's rules in a response to {@code ACL LIST}; empty if there is no such account. */
     static List<String> rulesOf(String user, Object aclList) {
-        return ((List<?>) aclList).stream()
-                .map(RedisConnection::text)
-                .filter(line -> line.startsWith("user " + user + " "))
-                .flatMap(line -> Stream.of(line.split(" ", -1)).skip(2))
-                .toList();
+        return ((List<?>) aclList)
+                .stream()
+                        .map(RedisConnection::text)
+                        .filter(line -> line.startsWith("user " + user + " "))
+                        .flatMap(line -> Stream.of(line.split(" ", -1)).skip(2))
+                        .toList();
     }
 }

@@ -34,7 +34,8 @@ public final class RedisAdminSession implements AutoCloseable {
     public RedisAdminSession(HostPort address, Path configFile) throws IOException {
         this.address = address;
         this.file = new RedisConfigFile(configFile);
-        this.connection = new Connection(new DefaultJedisSocketFactory(new HostAndPort(address.host(), address.port()),
+        this.connection = new Connection(new DefaultJedisSocketFactory(
+                new HostAndPort(address.host(), address.port()),
                 DefaultJedisClientConfig.builder().timeoutMillis(TIMEOUT_MILLIS).build()));
     }
 
@@ -88,7 +89,8 @@ public final class RedisAdminSession implements AutoCloseable {
 
     /** The line for a configuration or ACL file that defines the agent's account. It contains only the password's hash. */
     public static String accountLine(Credentials agent) {
-        return "user " + agent.user() + " " + AclRequirements.accountRules(AclRequirements.passwordRule(agent.password()));
+        return "user " + agent.user() + " "
+                + AclRequirements.accountRules(AclRequirements.passwordRule(agent.password()));
     }
 
     /** Creates the account of {@link #accountLine} until the server restarts. */
@@ -107,11 +109,15 @@ public final class RedisAdminSession implements AutoCloseable {
             connection.sendCommand(() -> name, arguments);
             return connection.getOne();
         } catch (JedisDataException e) {
-            throw new EngineException(Problem.withPeriod("Redis at " + address + " rejected " + command + ": " + e.getMessage())
-                    + " Name an administrator's account with --admin-credentials-file.", e);
+            throw new EngineException(
+                    Problem.withPeriod("Redis at " + address + " rejected " + command + ": " + e.getMessage())
+                            + " Name an administrator's account with --admin-credentials-file.",
+                    e);
         } catch (JedisConnectionException e) {
-            throw new EngineException(Problem.withPeriod("Cannot reach Redis at " + address + ": " + e.getMessage())
-                    + " If this is a TLS port, set up the agent manually (docs/how-to/prepare-redis.md).", e);
+            throw new EngineException(
+                    Problem.withPeriod("Cannot reach Redis at " + address + ": " + e.getMessage())
+                            + " If this is a TLS port, set up the agent manually (docs/how-to/prepare-redis.md).",
+                    e);
         }
     }
 

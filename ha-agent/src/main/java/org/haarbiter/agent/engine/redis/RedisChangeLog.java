@@ -19,7 +19,16 @@ final class RedisChangeLog {
 
     /** The commands and subcommands that change nothing. Any other is logged, so that a new command cannot be forgotten. */
     private static final Set<String> READS = Set.of(
-            "AUTH", "PING", "INFO", "REPLCONF", "SUBSCRIBE", "CONFIG GET", "CLIENT ID", "CLIENT LIST", "ACL LIST", "ACL DRYRUN");
+            "AUTH",
+            "PING",
+            "INFO",
+            "REPLCONF",
+            "SUBSCRIBE",
+            "CONFIG GET",
+            "CLIENT ID",
+            "CLIENT LIST",
+            "ACL LIST",
+            "ACL DRYRUN");
 
     private record Change(String description, long nanos) {}
 
@@ -28,7 +37,8 @@ final class RedisChangeLog {
     /** The command as the log shows it, without passwords; null if it changes nothing. */
     static @Nullable String describe(String[] command) {
         // SentinelHandover logs its own commands, with the address of the Sentinel.
-        if (command[0].equals("SENTINEL") || READS.contains(command[0])
+        if (command[0].equals("SENTINEL")
+                || READS.contains(command[0])
                 || (command.length > 1 && READS.contains(String.join(" ", command[0], command[1])))) {
             return null;
         }

@@ -35,23 +35,28 @@ final class RedisConfigChecks {
      */
     private static final String OUTPUT_LIMIT = "client-output-buffer-limit";
 
-    private static final String[] CONFIG_GET = Stream.of(List.of("CONFIG", "GET"), RedisAdoptionPlan.SETTINGS, List.of(
-        "masteruser",
-        "masterauth",
-        "tls-replication",
-        "dual-channel-replication-enabled",
-        ConfigSnapshot.MAX_MEMORY,
-        "maxmemory-policy",
-        "notify-keyspace-events",
-        "maxclients",
-        "maxmemory-clients",
-        OUTPUT_LIMIT,
-        "client-query-buffer-limit",
-        "proto-max-bulk-len",
-        "timeout",
-        "appendonly",
-        "dir",
-        ConfigSnapshot.DATABASES)).flatMap(List::stream).toArray(String[]::new);
+    private static final String[] CONFIG_GET = Stream.of(
+                    List.of("CONFIG", "GET"),
+                    RedisAdoptionPlan.SETTINGS,
+                    List.of(
+                            "masteruser",
+                            "masterauth",
+                            "tls-replication",
+                            "dual-channel-replication-enabled",
+                            ConfigSnapshot.MAX_MEMORY,
+                            "maxmemory-policy",
+                            "notify-keyspace-events",
+                            "maxclients",
+                            "maxmemory-clients",
+                            OUTPUT_LIMIT,
+                            "client-query-buffer-limit",
+                            "proto-max-bulk-len",
+                            "timeout",
+                            "appendonly",
+                            "dir",
+                            ConfigSnapshot.DATABASES))
+            .flatMap(List::stream)
+            .toArray(String[]::new);
 
     /** The settings that should match across members; those that the server has are reported. */
     private static final List<String> SHARED_SETTINGS = List.of(
@@ -182,7 +187,8 @@ final class RedisConfigChecks {
     private void checkAll(RedisConnection connection, long deadlineNanos) throws RedisException {
         List<Object> replies = connection.query(
                 deadlineNanos,
-                List.<String[]>of(ServerInfo.COMMAND, CONFIG_GET, ACL_LIST, INFO_MODULES, SentinelDiscovery.LIST_SUBSCRIBERS));
+                List.<String[]>of(
+                        ServerInfo.COMMAND, CONFIG_GET, ACL_LIST, INFO_MODULES, SentinelDiscovery.LIST_SUBSCRIBERS));
         RedisConnection.check(replies.get(0));
         ServerInfo info = ServerInfo.parse(RedisConnection.text(replies.get(0)));
         // If CONFIG GET or CLIENT LIST is unavailable, the probe or the check of the agent's commands reports it.
@@ -230,11 +236,20 @@ final class RedisConfigChecks {
      * @param config all settings; empty if the account cannot read them
      * @param skipped receives the checks that could not run
      */
-    Result runRemotely(RedisConnection connection, ServerInfo info, Map<String, String> config, List<SkippedCheck> skipped, long deadlineNanos)
+    Result runRemotely(
+            RedisConnection connection,
+            ServerInfo info,
+            Map<String, String> config,
+            List<SkippedCheck> skipped,
+            long deadlineNanos)
             throws RedisException {
-        List<Object> replies = connection.query(deadlineNanos, List.<String[]>of(
-                ACL_LIST, INFO_MODULES, SentinelDiscovery.LIST_SUBSCRIBERS, new String[] {"ACL", "DRYRUN", settings.agent().user(), "PING"}));
-        List<String> subjects = List.of("accounts", "modules", "attached Sentinels", "the replication account and renamed commands");
+        List<Object> replies = connection.query(
+                deadlineNanos,
+                List.<String[]>of(ACL_LIST, INFO_MODULES, SentinelDiscovery.LIST_SUBSCRIBERS, new String[] {
+                    "ACL", "DRYRUN", settings.agent().user(), "PING"
+                }));
+        List<String> subjects =
+                List.of("accounts", "modules", "attached Sentinels", "the replication account and renamed commands");
         for (int i = 0; i < replies.size(); i++) {
             if (replies.get(i) instanceof JedisDataException error) {
                 skipped.add(SkippedCheck.failed(subjects.get(i), String.valueOf(error.getMessage())));
@@ -248,11 +263,17 @@ final class RedisConfigChecks {
         if (!config.isEmpty()) {
             checkReplicationAcl(connection, config, problems, deadlineNanos);
             checkReplicationAuth(config, problems, deadlineNanos);
-            configSnapshot = readConfigSnapshot(info, config, replies.get(0), modules(RedisConnection.text(replies.get(1))),
-                    findRenamedCommands(connection, deadlineNanos), new ArrayList<>());
+            configSnapshot = readConfigSnapshot(
+                    info,
+                    config,
+                    replies.get(0),
+                    modules(RedisConnection.text(replies.get(1))),
+                    findRenamedCommands(connection, deadlineNanos),
+                    new ArrayList<>());
         }
         skipped.add(SkippedCheck.onHost("disks, directory permissions, the configuration file and paused writes"));
-        skipped.add(SkippedCheck.onHost("the agent's account and commands, and replication logins and TLS between the members"));
+        skipped.add(SkippedCheck.onHost(
+                "the agent's account and commands, and replication logins and TLS between the members"));
         return new Result(problems, blockers, configSnapshot, promoteLast, failures);
     }
 
@@ -271,7 +292,13 @@ final class RedisConfigChecks {
         if (!sentinels.isEmpty()) {
             problems.add(Problem.warning(
                     ProblemCode.REDIS_SENTINEL_ATTACHED,
-                    "A Redis Sentinel at " + sentinels.stream().map(SentinelDiscovery.Subscriber::host).sorted().findFirst().orElseThrow() + " monitors this server and would fail it over too.",
+                    "A Redis Sentinel at "
+                            + sentinels.stream()
+                                    .map(SentinelDiscovery.Subscriber::host)
+                                    .sorted()
+                                    .findFirst()
+                                    .orElseThrow()
+                            + " monitors this server and would fail it over too.",
                     "Run 'hactl adopt' for the group, or SENTINEL REMOVE NAME on every Sentinel."));
         }
     }

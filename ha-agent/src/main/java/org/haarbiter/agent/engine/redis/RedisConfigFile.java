@@ -112,12 +112,15 @@ final class RedisConfigFile {
         if (!value.matches("\".*\"|'.*'")) {
             return value;
         }
-        return value.substring(1, value.length() - 1).replaceAll(value.startsWith("'") ? "\\\\(')" : "\\\\([\"\\\\])", "$1");
+        return value.substring(1, value.length() - 1)
+                .replaceAll(value.startsWith("'") ? "\\\\(')" : "\\\\([\"\\\\])", "$1");
     }
 
     /** True if each of these lines is the last one for its directive. */
     boolean hasAll(List<String> lines) {
-        return lines.stream().map(line -> line.split(" ", 2)).allMatch(parts -> parts[1].equals(lastValues.get(parts[0])));
+        return lines.stream()
+                .map(line -> line.split(" ", 2))
+                .allMatch(parts -> parts[1].equals(lastValues.get(parts[0])));
     }
 
     /** True if, after a restart, the server accepts client writes even as a replica or while fenced. */

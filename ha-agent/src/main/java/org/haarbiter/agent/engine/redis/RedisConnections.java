@@ -50,7 +50,9 @@ final class RedisConnections {
     /** Connects without logging in. */
     RedisConnection connect(long deadlineNanos) throws IOException {
         if (remote) {
-            return new RedisConnection(this, ResumableSocket.connect(settings.address(), remoteTls, true, new ReplySizeLimit(), deadlineNanos));
+            return new RedisConnection(
+                    this,
+                    ResumableSocket.connect(settings.address(), remoteTls, true, new ReplySizeLimit(), deadlineNanos));
         }
         TlsSettings tlsSettings = settings.tls();
         SSLContext context = null;

@@ -304,7 +304,10 @@ final class RedisHousekeeper implements AutoCloseable {
                 }
                 attempt("aborting a FAILOVER", () -> abortStuckFailover(server));
                 attempt("checking for paused writes", () -> checkPausedWrites(server));
-                if (checkRequested.getAndSet(false) || newProcess || incompleteChecks > 0 || System.nanoTime() - nextCheckNanos >= 0) {
+                if (checkRequested.getAndSet(false)
+                        || newProcess
+                        || incompleteChecks > 0
+                        || System.nanoTime() - nextCheckNanos >= 0) {
                     check(server);
                     nextCheckNanos = System.nanoTime() + CHECK_INTERVAL_NANOS;
                 }

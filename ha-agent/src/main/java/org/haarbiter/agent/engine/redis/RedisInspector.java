@@ -35,7 +35,8 @@ import org.jspecify.annotations.Nullable;
  * @param tls null for plaintext; otherwise each server's certificate must also match its address
  * @param timeout for each login and each group of queries
  */
-public record RedisInspector(Credentials account, @Nullable SSLContext tls, Duration timeout) implements ServerInspector {
+public record RedisInspector(Credentials account, @Nullable SSLContext tls, Duration timeout)
+        implements ServerInspector {
     private static final Pattern MONITORED_PRIMARY = Pattern.compile("(?m)^master\\d+:name=([^,]*),.*address=([^,]*),");
 
     @FunctionalInterface
@@ -64,8 +65,13 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
                     info.instance().version(),
                     !info.rejectsWrites(),
                     PositionKind.REPLICATION_OFFSET.parse(info.position()),
-                    source == null ? null : new TopologyNode.Source(source, info.history().id(), info.link().up(), true, "", null),
-                    info.replicas().stream().map(replica -> replica.address().replaceFirst(":\\d+$", "")).toList(),
+                    source == null
+                            ? null
+                            : new TopologyNode.Source(
+                                    source, info.history().id(), info.link().up(), true, "", null),
+                    info.replicas().stream()
+                            .map(replica -> replica.address().replaceFirst(":\\d+$", ""))
+                            .toList(),
                     replicas);
         });
     }
@@ -75,20 +81,26 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
         return withConnection(server.address(), (connection, info) -> assess(server, connection, info));
     }
 
-    private ServerAssessment assess(TopologyNode server, RedisConnection connection, ServerInfo info) throws RedisException {
+    private ServerAssessment assess(TopologyNode server, RedisConnection connection, ServerInfo info)
+            throws RedisException {
         // A denied PING takes the same round trip.
-        long roundTripMicros = RoundTripTimer.minMicros(() -> connection.query(deadline(), List.<String[]>of(new String[] {"PING"})));
-        Object configReply = connection.query(deadline(), List.<String[]>of(new String[] {"CONFIG", "GET", "*"})).get(0);
+        long roundTripMicros =
+                RoundTripTimer.minMicros(() -> connection.query(deadline(), List.<String[]>of(new String[] {"PING"})));
+        Object configReply = connection
+                .query(deadline(), List.<String[]>of(new String[] {"CONFIG", "GET", "*"}))
+                .get(0);
         Map<String, String> config = LiveSettings.toMap(configReply);
         List<SkippedCheck> skipped = new ArrayList<>();
         if (config.isEmpty()) {
             skipped.add(SkippedCheck.failed("settings", RedisConnection.text(configReply)));
         }
         RedisSettings settings = settings(server.address());
-        RedisConfigChecks.Result result = new RedisConfigChecks(settings, new RedisConnections(settings, tls), new AccountDigests(), 0)
+        RedisConfigChecks.Result result = new RedisConfigChecks(
+                        settings, new RedisConnections(settings, tls), new AccountDigests(), 0)
                 .runRemotely(connection, info, config, skipped, deadline());
         RedisAdoptionPlan plan = new RedisAdoptionPlan(config);
-        List<Problem> problems = RedisProbe.stateProblems(info, LiveSettings.parse(configReply), info.link().failedCommands(), false);
+        List<Problem> problems = RedisProbe.stateProblems(
+                info, LiveSettings.parse(configReply), info.link().failedCommands(), false);
         List<Problem> resolved = new ArrayList<>(plan.problems());
         List<ServerChange> changes = new ArrayList<>(plan.onlineChanges());
         List<String> effects = new ArrayList<>(List.of(
@@ -99,15 +111,25 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
         for (Problem problem : result.problems()) {
             if (problem.code() == ProblemCode.REDIS_SENTINEL_ATTACHED) {
                 resolved.add(problem);
-                changes.add(new ServerChange("sentinel monitor", "attached", "", ServerChange.Method.ONLINE, SentinelHandover.STAGE, problem.message()));
-                effects.add("The Sentinels stop answering for this group. First point their clients at the masters' Sentinel port.");
+                changes.add(new ServerChange(
+                        "sentinel monitor",
+                        "attached",
+                        "",
+                        ServerChange.Method.ONLINE,
+                        SentinelHandover.STAGE,
+                        problem.message()));
+                effects.add(
+                        "The Sentinels stop answering for this group. First point their clients at the masters' Sentinel port.");
                 skipped.add(SkippedCheck.onHost("the Sentinels' own settings and passwords"));
             } else {
                 problems.add(problem);
             }
         }
         if (!info.primary() && info.role().priority() == 0) {
-            problems.add(Problem.info(ProblemCode.PROMOTION_DISABLED, "replica-priority is 0, so the replica is never promoted automatically.", ""));
+            problems.add(Problem.info(
+                    ProblemCode.PROMOTION_DISABLED,
+                    "replica-priority is 0, so the replica is never promoted automatically.",
+                    ""));
         }
         changes.add(RedisAdoptionPlan.fileChange(config.getOrDefault("replicaof", "")));
         return new ServerAssessment(
@@ -132,8 +154,10 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
             section.put("socket", directory.resolve(socket).toString());
         }
         if (tls != null) {
-            Map<String, String> files = new TreeMap<>(Map.of("certificate", "tls-cert-file", "key", "tls-key-file", "ca", "tls-ca-cert-file"));
-            files.replaceAll((key, setting) -> directory.resolve(config.getOrDefault(setting, "")).toString());
+            Map<String, String> files = new TreeMap<>(
+                    Map.of("certificate", "tls-cert-file", "key", "tls-key-file", "ca", "tls-ca-cert-file"));
+            files.replaceAll((key, setting) ->
+                    directory.resolve(config.getOrDefault(setting, "")).toString());
             section.put("tls", files);
         }
         return section;
@@ -147,7 +171,9 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
             undo.add(0, "CONFIG SET " + change.setting() + " " + change.current());
         }
         return Map.of(
-                "accounts.redis", List.of("ACL SETUSER " + agent.user() + " " + AclRequirements.accountRules(AclRequirements.passwordRule(agent.password()))),
+                "accounts.redis",
+                        List.of("ACL SETUSER " + agent.user() + " "
+                                + AclRequirements.accountRules(AclRequirements.passwordRule(agent.password()))),
                 "accounts-undo.redis", List.of("ACL DELUSER " + agent.user()),
                 "online.redis", apply,
                 "online-undo.redis", undo,
@@ -186,7 +212,11 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
     private static @Nullable String rejection(String infoText, ServerInfo info) {
         if (infoText.contains("_mode:sentinel")) {
             return "it is a Sentinel. Give the address of a server that it monitors: "
-                    + MONITORED_PRIMARY.matcher(infoText).results().map(group -> group.group(2) + " (" + group.group(1) + ")").collect(Collectors.joining(", "));
+                    + MONITORED_PRIMARY
+                            .matcher(infoText)
+                            .results()
+                            .map(group -> group.group(2) + " (" + group.group(1) + ")")
+                            .collect(Collectors.joining(", "));
         }
         if (info.instance().clustered()) {
             return RedisProbe.CLUSTER_REJECTION;
@@ -198,8 +228,20 @@ public record RedisInspector(Credentials account, @Nullable SSLContext tls, Dura
     /** The settings of an agent that has this account, and nothing on the host. */
     private RedisSettings settings(HostPort address) {
         int millis = (int) timeout.toMillis();
-        return new RedisSettings(address, null, null, account, "", null, Map.of(), null, new ServerTimeouts(millis, millis, millis, millis),
-                Path.of(""), false, ServerCommands.NONE, SentinelAccess.DEFAULT);
+        return new RedisSettings(
+                address,
+                null,
+                null,
+                account,
+                "",
+                null,
+                Map.of(),
+                null,
+                new ServerTimeouts(millis, millis, millis, millis),
+                Path.of(""),
+                false,
+                ServerCommands.NONE,
+                SentinelAccess.DEFAULT);
     }
 
     private long deadline() {

@@ -360,10 +360,18 @@ final class RedisOperations {
                 idleSource = source;
             }
             String[] attach = replicaOf(source.address());
-            Object tls = commandConnection.run(server, deadline, new String[] {"CONFIG", "GET", "tls-replication"}).get(0);
-            if (tls instanceof List<?> pair && pair.size() == 2 && RedisConnection.text(pair.get(1)).equals("yes")) {
+            Object tls = commandConnection
+                    .run(server, deadline, new String[] {"CONFIG", "GET", "tls-replication"})
+                    .get(0);
+            if (tls instanceof List<?> pair
+                    && pair.size() == 2
+                    && RedisConnection.text(pair.get(1)).equals("yes")) {
                 // REPLICAOF connects immediately, so only this loopback connection is without TLS.
-                commandConnection.run(server, deadline, new String[] {"CONFIG", "SET", "tls-replication", "no"}, attach,
+                commandConnection.run(
+                        server,
+                        deadline,
+                        new String[] {"CONFIG", "SET", "tls-replication", "no"},
+                        attach,
                         new String[] {"CONFIG", "SET", "tls-replication", "yes"});
             } else {
                 commandConnection.run(server, deadline, attach);

@@ -35,7 +35,11 @@ final class RedisPreparer implements ServerPreparer {
     private static final List<String> ROLE_SETTINGS =
             List.of(REPLICA_OF, MIN_REPLICAS, "min-replicas-max-lag", "repl-ping-replica-period", "replica-read-only");
 
-    private static final String[] CONFIG_GET = Stream.of(List.of("CONFIG", "GET", "requirepass"), ROLE_SETTINGS, REPLICATION_ACCOUNT, RedisAdoptionPlan.SETTINGS)
+    private static final String[] CONFIG_GET = Stream.of(
+                    List.of("CONFIG", "GET", "requirepass"),
+                    ROLE_SETTINGS,
+                    REPLICATION_ACCOUNT,
+                    RedisAdoptionPlan.SETTINGS)
             .flatMap(List::stream)
             .distinct()
             .toArray(String[]::new);
@@ -78,7 +82,8 @@ final class RedisPreparer implements ServerPreparer {
         try {
             Map<String, String> config = beforeFirstCommand;
             if (config == null) {
-                config = LiveSettings.toMap(connection.run(server, deadline, CONFIG_GET).get(0));
+                config = LiveSettings.toMap(
+                        connection.run(server, deadline, CONFIG_GET).get(0));
                 beforeFirstCommand = config;
             }
             record(config, List.of());
@@ -90,8 +95,9 @@ final class RedisPreparer implements ServerPreparer {
     /** Stores only what the agent changes, so that a release keeps an operator's other changes. */
     private void record(Map<String, String> config, List<ServerChange> changes) throws EngineException {
         Map<String, String> values = new TreeMap<>(config);
-        values.keySet().removeIf(name -> !ROLE_SETTINGS.contains(name)
-                && (settings.replication() == null || !REPLICATION_ACCOUNT.contains(name)));
+        values.keySet()
+                .removeIf(name -> !ROLE_SETTINGS.contains(name)
+                        && (settings.replication() == null || !REPLICATION_ACCOUNT.contains(name)));
         changes.forEach(change -> values.put(change.setting(), change.current()));
         // An agent that has lost its state directory may find its own drain.
         values.replace(MIN_REPLICAS, Integer.toString(LiveSettings.DRAINED), "0");
@@ -116,7 +122,9 @@ final class RedisPreparer implements ServerPreparer {
         try (RedisConnection server = connections.open(deadline)) {
             return new State(
                     LiveSettings.toMap(server.call(deadline, CONFIG_GET)),
-                    ServerInfo.parse(RedisConnection.text(server.call(deadline, "INFO", "server"))).instance().configFile());
+                    ServerInfo.parse(RedisConnection.text(server.call(deadline, "INFO", "server")))
+                            .instance()
+                            .configFile());
         }
     }
 
@@ -132,9 +140,11 @@ final class RedisPreparer implements ServerPreparer {
     }
 
     private List<ServerChange> planAdoption(State state, long deadline) throws EngineException, RedisException {
-        if (!state.value("requirepass").isEmpty() && settings.masterPassword(state.config()).isEmpty()) {
-            throw new EngineException("The server has requirepass but no masterauth, so it could not replicate after a switch."
-                    + " Run CONFIG SET masterauth PASSWORD, and write it into the configuration file.");
+        if (!state.value("requirepass").isEmpty()
+                && settings.masterPassword(state.config()).isEmpty()) {
+            throw new EngineException(
+                    "The server has requirepass but no masterauth, so it could not replicate after a switch."
+                            + " Run CONFIG SET masterauth PASSWORD, and write it into the configuration file.");
         }
         boolean needsLines = needsAdoptionLines(state);
         List<ServerChange> changes = new ArrayList<>(new RedisAdoptionPlan(state.config()).onlineChanges());
@@ -147,14 +157,27 @@ final class RedisPreparer implements ServerPreparer {
 
     private List<ServerChange> planRelease(State state, long deadline) throws EngineException {
         List<ServerChange> changes = new ArrayList<>();
-        valuesToRestore(state).forEach((name, value) -> changes.add(name.equals("masterauth")
-                ? new ServerChange(name, "(hidden)", value.isEmpty() ? "" : "(the former password)", Method.ONLINE, 1, "")
-                : new ServerChange(name, state.value(name), value, Method.ONLINE, 1, "")));
+        valuesToRestore(state)
+                .forEach((name, value) -> changes.add(
+                        name.equals("masterauth")
+                                ? new ServerChange(
+                                        name,
+                                        "(hidden)",
+                                        value.isEmpty() ? "" : "(the former password)",
+                                        Method.ONLINE,
+                                        1,
+                                        "")
+                                : new ServerChange(name, state.value(name), value, Method.ONLINE, 1, "")));
         if (state.source().isEmpty()) {
             changes.addAll(sentinels.planRelease(deadline));
         }
         if (needsReleaseLines(state)) {
-            changes.add(new ServerChange(REPLICA_OF, file(state).source(), "(the server's role)", Method.CONFIG_FILE, 0,
+            changes.add(new ServerChange(
+                    REPLICA_OF,
+                    file(state).source(),
+                    "(the server's role)",
+                    Method.CONFIG_FILE,
+                    0,
                     "The arbiter's lines are removed. The server starts in the role that it has after the release."));
         }
         return changes;
@@ -164,7 +187,9 @@ final class RedisPreparer implements ServerPreparer {
         Map<String, String> values = originals.read();
         String source = values.getOrDefault(REPLICA_OF, "");
         boolean replicated = !source.isEmpty() && !source.equals(RedisAdoptionPlan.FENCED);
-        if (!state.source().isEmpty() && !replicated && values.getOrDefault("masterauth", "").isEmpty()) {
+        if (!state.source().isEmpty()
+                && !replicated
+                && values.getOrDefault("masterauth", "").isEmpty()) {
             // The server had no replication account, and needs one now.
             REPLICATION_ACCOUNT.forEach(values::remove);
         }
@@ -176,7 +201,9 @@ final class RedisPreparer implements ServerPreparer {
         if (!replicated || state.source().isEmpty() || !isSameServer(address(source), address(state.source()))) {
             values.remove(REPLICA_OF);
         }
-        values.entrySet().removeIf(entry -> entry.getValue().equals(state.config().getOrDefault(entry.getKey(), entry.getValue())));
+        values.entrySet()
+                .removeIf(entry ->
+                        entry.getValue().equals(state.config().getOrDefault(entry.getKey(), entry.getValue())));
         return values;
     }
 
@@ -187,7 +214,8 @@ final class RedisPreparer implements ServerPreparer {
 
     /** True if the addresses are equal after name resolution, which may block. */
     static boolean isSameServer(HostPort first, HostPort second) {
-        return new InetSocketAddress(first.host(), first.port()).equals(new InetSocketAddress(second.host(), second.port()));
+        return new InetSocketAddress(first.host(), first.port())
+                .equals(new InetSocketAddress(second.host(), second.port()));
     }
 
     @Override
@@ -239,12 +267,14 @@ final class RedisPreparer implements ServerPreparer {
 
     private static RedisConfigFile file(State state) throws EngineException {
         if (state.file().isEmpty()) {
-            throw new EngineException("The server was started without a configuration file, so it cannot be made to start fenced. Start it with one.");
+            throw new EngineException(
+                    "The server was started without a configuration file, so it cannot be made to start fenced. Start it with one.");
         }
         try {
             return new RedisConfigFile(Path.of(state.file()));
         } catch (IOException e) {
-            throw new EngineException("The agent cannot read " + state.file() + " (" + e + "). Let its user read the file.", e);
+            throw new EngineException(
+                    "The agent cannot read " + state.file() + " (" + e + "). Let its user read the file.", e);
         }
     }
 
@@ -267,8 +297,9 @@ final class RedisPreparer implements ServerPreparer {
         }
         RedisConfigFile file = file(state);
         if (!file.source().equals(RedisAdoptionPlan.FENCED) || file.writableReplica()) {
-            throw new EngineException("The server does not start fenced. Set server.configure-command, or add these lines to the end of "
-                    + state.file() + ": " + String.join("; ", adoptionLines(state)) + ".");
+            throw new EngineException(
+                    "The server does not start fenced. Set server.configure-command, or add these lines to the end of "
+                            + state.file() + ": " + String.join("; ", adoptionLines(state)) + ".");
         }
         return false;
     }
@@ -277,7 +308,8 @@ final class RedisPreparer implements ServerPreparer {
         Map<String, String> stored = originals.read();
         return settings.commands().configureCommand() != null
                 && !stored.isEmpty()
-                && (Boolean.parseBoolean(stored.get(INSTALLED_KEY)) || !file(state).source().equals(state.source()));
+                && (Boolean.parseBoolean(stored.get(INSTALLED_KEY))
+                        || !file(state).source().equals(state.source()));
     }
 
     @Override
@@ -303,7 +335,8 @@ final class RedisPreparer implements ServerPreparer {
         if (!needsReleaseLines(state)) {
             return;
         }
-        // The original file of a server whose role has changed must not apply even briefly: it could start a second primary.
+        // The original file of a server whose role has changed must not apply even briefly: it could start a second
+        // primary.
         boolean sameRole = state.source().equals(originals.read().get(REPLICA_OF));
         if (sameRole) {
             install(state, List.of(), deadline);
@@ -318,14 +351,16 @@ final class RedisPreparer implements ServerPreparer {
         settings.commands().configure(lines, deadline);
         connections.changeLog().add("set the arbiter's lines in its configuration to " + lines);
         if (!file(state).hasAll(lines)) {
-            throw new EngineException("server.configure-command succeeded, but " + state.file() + " lacks or overrides the lines "
-                    + lines + ". The command must put them last, directly or by an include without wildcards.");
+            throw new EngineException(
+                    "server.configure-command succeeded, but " + state.file() + " lacks or overrides the lines " + lines
+                            + ". The command must put them last, directly or by an include without wildcards.");
         }
     }
 
     @Override
     public void restart(Purpose purpose, boolean resumeReplication, Duration timeout) throws EngineException {
-        throw new EngineException("The agent does not restart Redis: no change needs it, and the server could lose its data.");
+        throw new EngineException(
+                "The agent does not restart Redis: no change needs it, and the server could lose its data.");
     }
 
     @Override
@@ -336,7 +371,13 @@ final class RedisPreparer implements ServerPreparer {
     }
 
     private EngineException failure(RedisException e) {
-        return new EngineException(Problem.withPeriod("A command to " + settings.address() + " failed: " + e.getMessage())
-                + (e.hasCode("NOPERM") ? " The agent's account needs: " + AclRequirements.createUserCommand(settings.agent().user()) : ""), e);
+        return new EngineException(
+                Problem.withPeriod("A command to " + settings.address() + " failed: " + e.getMessage())
+                        + (e.hasCode("NOPERM")
+                                ? " The agent's account needs: "
+                                        + AclRequirements.createUserCommand(
+                                                settings.agent().user())
+                                : ""),
+                e);
     }
 }

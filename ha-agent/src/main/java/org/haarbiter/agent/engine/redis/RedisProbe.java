@@ -36,7 +36,8 @@ import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Probes a Redis server and interprets the response. One thread probes; any thread may read the results. */
 final class RedisProbe implements ServerProbe<RedisProcess> {
-    static final String CLUSTER_REJECTION = "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.";
+    static final String CLUSTER_REJECTION =
+            "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.";
 
     private static final Logger LOG = LoggerFactory.getLogger(RedisProbe.class);
 
@@ -309,7 +310,12 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         if (!ServerVersion.isAtLeast(version, 7, 0, 0)) {
             return Observation.ofUnsupportedVersion(
                     new ServerStatus(
-                            ServerState.RUNNING, "", server.instance(), settings.address().toString(), version, info.primary()),
+                            ServerState.RUNNING,
+                            "",
+                            server.instance(),
+                            settings.address().toString(),
+                            version,
+                            info.primary()),
                     versionRejection(version));
         }
         List<Problem> problems = new ArrayList<>();
@@ -499,11 +505,11 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                         : ProbeException.rejected(
                                 ServerState.UNKNOWN,
                                 AclRequirements.rejectionProblem(
-                                                        "INFO",
-                                                        "",
-                                                        message,
-                                                        settings.agent().user())
-                                                .toString());
+                                                "INFO",
+                                                "",
+                                                message,
+                                                settings.agent().user())
+                                        .toString());
         };
     }
 
@@ -550,7 +556,8 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     }
 
     /** The problems that one response shows, as a modifiable list. */
-    static List<Problem> stateProblems(ServerInfo info, @Nullable LiveSettings config, long failedCommands, boolean adopted) {
+    static List<Problem> stateProblems(
+            ServerInfo info, @Nullable LiveSettings config, long failedCommands, boolean adopted) {
         List<Problem> problems = new ArrayList<>();
         if (info.outOfMemory()) {
             problems.add(Problem.warning(

@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param monitor the Sentinels' account on the servers; null if its password is {@code requirepass} or {@code masterauth}
  * @param restore false if a release does not hand the group back
  */
-public record SentinelAccess(@Nullable Credentials login, @Nullable Credentials monitor, boolean restore) {
+public record SentinelAccess(
+        @Nullable Credentials login, @Nullable Credentials monitor, boolean restore) {
     /** The values without any settings. */
     public static final SentinelAccess DEFAULT = new SentinelAccess(null, null, true);
 

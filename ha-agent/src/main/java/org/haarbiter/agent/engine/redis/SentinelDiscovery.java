@@ -21,7 +21,8 @@ final class SentinelDiscovery {
     /** Each Sentinel announces itself every 2 s. */
     private static final long LISTEN_NANOS = 5_000_000_000L;
 
-    private static final Pattern SUBSCRIBER = Pattern.compile(" addr=(\\S+):\\d+ .*name=sentinel-(\\w+)-pubsub .* user=(\\S+)");
+    private static final Pattern SUBSCRIBER =
+            Pattern.compile(" addr=(\\S+):\\d+ .*name=sentinel-(\\w+)-pubsub .* user=(\\S+)");
     private static final Pattern HELLO = Pattern.compile("([\\w.:-]+),(\\d{1,5}),(\\w{8})\\w*,\\d+,([^,\\s]+),.*");
 
     /**
@@ -41,7 +42,11 @@ final class SentinelDiscovery {
 
     /** The Sentinels in a response to {@link #LIST_SUBSCRIBERS}. */
     static List<Subscriber> parse(String clients) {
-        return SUBSCRIBER.matcher(clients).results().map(match -> new Subscriber(match.group(1), match.group(2), match.group(3))).toList();
+        return SUBSCRIBER
+                .matcher(clients)
+                .results()
+                .map(match -> new Subscriber(match.group(1), match.group(2), match.group(3)))
+                .toList();
     }
 
     List<Subscriber> subscribers(long deadline) throws RedisException {
@@ -51,7 +56,8 @@ final class SentinelDiscovery {
     }
 
     /** Waits for each subscriber's announcement, and returns its address, master name and account by its ID. */
-    Map<String, SentinelMonitor> identify(List<Subscriber> subscribers, long deadline) throws RedisException, EngineException {
+    Map<String, SentinelMonitor> identify(List<Subscriber> subscribers, long deadline)
+            throws RedisException, EngineException {
         Map<String, SentinelMonitor> found = new TreeMap<>();
         try (RedisConnection server = connections.open(deadline)) {
             Map<String, Map<String, String>> accounts = new TreeMap<>();
@@ -64,7 +70,12 @@ final class SentinelDiscovery {
                 Matcher hello = HELLO.matcher(server.awaitMessage(end));
                 Map<String, String> account = hello.matches() ? accounts.get(hello.group(3)) : null;
                 if (account != null) {
-                    found.put(hello.group(3), new SentinelMonitor(new HostPort(hello.group(1), Integer.parseInt(hello.group(2))), hello.group(4), account));
+                    found.put(
+                            hello.group(3),
+                            new SentinelMonitor(
+                                    new HostPort(hello.group(1), Integer.parseInt(hello.group(2))),
+                                    hello.group(4),
+                                    account));
                 }
             }
         } catch (IllegalArgumentException e) {
@@ -80,20 +91,27 @@ final class SentinelDiscovery {
     }
 
     /** A Sentinel does not reveal {@code auth-pass}, so this finds it among the known passwords by its hash. */
-    private Map<String, String> accountOptions(RedisConnection server, String user, long deadline) throws RedisException, EngineException {
+    private Map<String, String> accountOptions(RedisConnection server, String user, long deadline)
+            throws RedisException, EngineException {
         List<String> rules = AclRequirements.rulesOf(user, server.call(deadline, "ACL", "LIST"));
         if (rules.contains("nopass")) {
             return user.equals("default") ? Map.of() : Map.of("auth-user", user, "auth-pass", "nopass");
         }
         List<String> passwords = new ArrayList<>();
-        Stream.of(settings.sentinel().monitor(), settings.sentinel().login()).filter(Objects::nonNull).forEach(account -> passwords.add(account.password()));
-        passwords.addAll(LiveSettings.toMap(server.call(deadline, "CONFIG", "GET", "requirepass", "masterauth")).values());
+        Stream.of(settings.sentinel().monitor(), settings.sentinel().login())
+                .filter(Objects::nonNull)
+                .forEach(account -> passwords.add(account.password()));
+        passwords.addAll(LiveSettings.toMap(server.call(deadline, "CONFIG", "GET", "requirepass", "masterauth"))
+                .values());
         for (String password : passwords) {
             if (rules.contains(AclRequirements.passwordRule(password))) {
-                return user.equals("default") ? Map.of("auth-pass", password) : Map.of("auth-user", user, "auth-pass", password);
+                return user.equals("default")
+                        ? Map.of("auth-pass", password)
+                        : Map.of("auth-user", user, "auth-pass", password);
             }
         }
-        throw new EngineException("The Sentinels log in to this server as '" + user + "'. The agent does not know that password, so a"
-                + " release could not restore it. Set server.sentinel-monitor-credentials-file for each agent of the group.");
+        throw new EngineException(
+                "The Sentinels log in to this server as '" + user + "'. The agent does not know that password, so a"
+                        + " release could not restore it. Set server.sentinel-monitor-credentials-file for each agent of the group.");
     }
 }

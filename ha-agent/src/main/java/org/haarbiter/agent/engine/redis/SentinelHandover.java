@@ -34,17 +34,24 @@ final class SentinelHandover {
     private static final long REQUEST_NANOS = 3_000_000_000L;
     private static final long POLL_NANOS = 20_000_000;
     private static final String PROGRESS_KEY = "sentinel-handover";
-    private static final List<String> OPTIONS = List.of("quorum", "down-after-milliseconds", "failover-timeout", "parallel-syncs");
+    private static final List<String> OPTIONS =
+            List.of("quorum", "down-after-milliseconds", "failover-timeout", "parallel-syncs");
 
     /** Sentinel rejects these at run time, unless it has {@code deny-scripts-reconfig no}. */
     private static final List<String> SCRIPTS = List.of("notification-script", "client-reconfig-script");
 
-    private static final String ADOPTION_REMEDY = "Every Sentinel must remove the group, or it could fail it over too. Start that"
-            + " Sentinel. If it no longer exists, run SENTINEL RESET on the others.";
+    private static final String ADOPTION_REMEDY =
+            "Every Sentinel must remove the group, or it could fail it over too. Start that"
+                    + " Sentinel. If it no longer exists, run SENTINEL RESET on the others.";
     private static final String RELEASE_REMEDY = "Start that Sentinel. To release the group without its Sentinels, set"
             + " server.restore-sentinels: false for each agent of the group.";
 
-    private enum Progress { NONE, SAVED, REMOVED, RESTORED }
+    private enum Progress {
+        NONE,
+        SAVED,
+        REMOVED,
+        RESTORED
+    }
 
     private final RedisSettings settings;
     private final RedisConnections connections;
@@ -78,18 +85,35 @@ final class SentinelHandover {
         List<SentinelMonitor> monitors = survey(deadline);
         return monitors.isEmpty()
                 ? List.of()
-                : List.of(new ServerChange("copy of Sentinel's settings", "", "saved", Method.ONLINE, 1, "A release restores them."), removal(monitors));
+                : List.of(
+                        new ServerChange(
+                                "copy of Sentinel's settings",
+                                "",
+                                "saved",
+                                Method.ONLINE,
+                                1,
+                                "A release restores them."),
+                        removal(monitors));
     }
 
     private static ServerChange removal(List<SentinelMonitor> monitors) {
         String name = monitors.get(0).name();
-        return new ServerChange("sentinel monitor " + name, addresses(monitors), "", Method.ONLINE, STAGE,
+        return new ServerChange(
+                "sentinel monitor " + name,
+                addresses(monitors),
+                "",
+                Method.ONLINE,
+                STAGE,
                 "Only one system may fail the group over. Clients that still ask these Sentinels for '" + name
-                        + "' find no primary: first give them the masters' Sentinel addresses and the group's name." + scriptWarning(monitors));
+                        + "' find no primary: first give them the masters' Sentinel addresses and the group's name."
+                        + scriptWarning(monitors));
     }
 
     private static String addresses(List<SentinelMonitor> monitors) {
-        return monitors.stream().map(monitor -> monitor.sentinel().toString()).sorted().collect(Collectors.joining(", "));
+        return monitors.stream()
+                .map(monitor -> monitor.sentinel().toString())
+                .sorted()
+                .collect(Collectors.joining(", "));
     }
 
     private static String scriptWarning(List<SentinelMonitor> monitors) {
@@ -110,20 +134,27 @@ final class SentinelHandover {
         if (subscribers.isEmpty()) {
             return List.of();
         }
-        if (!sentinels.keySet().equals(subscribers.stream().map(SentinelDiscovery.Subscriber::id).collect(Collectors.toSet()))) {
+        if (!sentinels
+                .keySet()
+                .equals(subscribers.stream()
+                        .map(SentinelDiscovery.Subscriber::id)
+                        .collect(Collectors.toSet()))) {
             sentinels = discovery.identify(subscribers, deadline);
         }
         List<SentinelMonitor> monitors = readIfStable(sentinels.values(), deadline);
         if (monitors.size() < sentinels.size()) {
-            throw new EngineException("A Sentinel is connected to this server, but the one at its announced address does not monitor"
-                    + " the group. Check announce-ip and announce-port of " + addresses(List.copyOf(sentinels.values())) + ".");
+            throw new EngineException(
+                    "A Sentinel is connected to this server, but the one at its announced address does not monitor"
+                            + " the group. Check announce-ip and announce-port of "
+                            + addresses(List.copyOf(sentinels.values())) + ".");
         }
         for (SentinelMonitor monitor : monitors) {
             if (send(monitor, ADOPTION_REMEDY, deadline, "SENTINELS") instanceof List<?> peers) {
                 for (Object peer : peers) {
                     Map<String, String> fields = LiveSettings.toMap(peer);
                     if (sentinels.keySet().stream().noneMatch(fields.getOrDefault("runid", "")::startsWith)) {
-                        requireNotMonitoring(new SentinelMonitor(address(fields), monitor.name(), monitor.options()), deadline);
+                        requireNotMonitoring(
+                                new SentinelMonitor(address(fields), monitor.name(), monitor.options()), deadline);
                     }
                 }
             }
@@ -134,13 +165,15 @@ final class SentinelHandover {
 
     private void requireNotMonitoring(SentinelMonitor peer, long deadline) throws EngineException {
         if (send(peer, ADOPTION_REMEDY, deadline, "MASTER") != null) {
-            throw new EngineException("The group is monitored by " + peer + ", which is not connected to this server. A Sentinel finds"
-                    + " a new replica within 10 s; otherwise check its log.");
+            throw new EngineException(
+                    "The group is monitored by " + peer + ", which is not connected to this server. A Sentinel finds"
+                            + " a new replica within 10 s; otherwise check its log.");
         }
     }
 
     /** The settings of the Sentinels that monitor the group. Throws if they may be failing it over: none would finish that. */
-    private List<SentinelMonitor> readIfStable(Collection<SentinelMonitor> sentinels, long deadline) throws EngineException {
+    private List<SentinelMonitor> readIfStable(Collection<SentinelMonitor> sentinels, long deadline)
+            throws EngineException {
         List<SentinelMonitor> monitors = new ArrayList<>();
         Set<String> primaries = new TreeSet<>();
         for (SentinelMonitor sentinel : sentinels) {
@@ -151,8 +184,8 @@ final class SentinelHandover {
             Map<String, String> fields = new TreeMap<>(LiveSettings.toMap(reply));
             primaries.add(fields.getOrDefault("runid", ""));
             if (!"master".equals(fields.get("flags")) || primaries.size() > 1) {
-                throw new EngineException("The Sentinels do not agree on a healthy primary: " + sentinel + " reports " + address(fields)
-                        + " with the flags " + fields.get("flags") + ". Retry when they do.");
+                throw new EngineException("The Sentinels do not agree on a healthy primary: " + sentinel + " reports "
+                        + address(fields) + " with the flags " + fields.get("flags") + ". Retry when they do.");
             }
             fields.keySet().removeIf(field -> !OPTIONS.contains(field) && !SCRIPTS.contains(field));
             fields.putAll(sentinel.options());
@@ -212,8 +245,14 @@ final class SentinelHandover {
         }
         return monitors.isEmpty()
                 ? List.of()
-                : List.of(new ServerChange("sentinel monitor " + monitors.get(0).name(), "", addresses(monitors), Method.ONLINE, STAGE,
-                        "The Sentinels fail the group over again, with their former settings." + scriptWarning(monitors)));
+                : List.of(new ServerChange(
+                        "sentinel monitor " + monitors.get(0).name(),
+                        "",
+                        addresses(monitors),
+                        Method.ONLINE,
+                        STAGE,
+                        "The Sentinels fail the group over again, with their former settings."
+                                + scriptWarning(monitors)));
     }
 
     private List<SentinelMonitor> toRestore() throws EngineException {
@@ -234,10 +273,19 @@ final class SentinelHandover {
         HostPort primary = settings.address();
         Object existing = send(monitor, RELEASE_REMEDY, deadline, "MASTER");
         if (existing == null) {
-            send(monitor, RELEASE_REMEDY, deadline, "MONITOR", primary.host(), Integer.toString(primary.port()), monitor.options().getOrDefault("quorum", ""));
+            send(
+                    monitor,
+                    RELEASE_REMEDY,
+                    deadline,
+                    "MONITOR",
+                    primary.host(),
+                    Integer.toString(primary.port()),
+                    monitor.options().getOrDefault("quorum", ""));
         } else if (!RedisPreparer.isSameServer(address(LiveSettings.toMap(existing)), primary)) {
-            throw new EngineException("Another server than the primary " + primary + " is monitored as '" + monitor.name() + "' by "
-                    + monitor + ". Run SENTINEL REMOVE there, or set server.restore-sentinels: false for each agent of the group.");
+            throw new EngineException(
+                    "Another server than the primary " + primary + " is monitored as '" + monitor.name() + "' by "
+                            + monitor
+                            + ". Run SENTINEL REMOVE there, or set server.restore-sentinels: false for each agent of the group.");
         }
         List<String> options = new ArrayList<>();
         for (Map.Entry<String, String> option : monitor.options().entrySet()) {
@@ -249,12 +297,24 @@ final class SentinelHandover {
                 send(monitor, RELEASE_REMEDY, deadline, "SET", option.getKey(), option.getValue());
             } catch (EngineException e) {
                 // The plan has warned of this, and the group must not stay without failover because of it.
-                LOG.warn("add 'sentinel {} {} {}' to the configuration of {}: {}", option.getKey(), monitor.name(), option.getValue(), monitor, e.getMessage());
+                LOG.warn(
+                        "add 'sentinel {} {} {}' to the configuration of {}: {}",
+                        option.getKey(),
+                        monitor.name(),
+                        option.getValue(),
+                        monitor,
+                        e.getMessage());
             }
         }
-        settings.renamedCommands().forEach((command, renamed) -> options.addAll(List.of("rename-command", command, renamed)));
+        settings.renamedCommands()
+                .forEach((command, renamed) -> options.addAll(List.of("rename-command", command, renamed)));
         send(monitor, RELEASE_REMEDY, deadline, "SET", options.toArray(String[]::new));
-        LOG.info("changed {}: SENTINEL MONITOR {} at {}, with {}", monitor, monitor.name(), primary, monitor.options().keySet());
+        LOG.info(
+                "changed {}: SENTINEL MONITOR {} at {}, with {}",
+                monitor,
+                monitor.name(),
+                primary,
+                monitor.options().keySet());
     }
 
     /**
@@ -262,8 +322,11 @@ final class SentinelHandover {
      *
      * @param remedy the advice for an unreachable Sentinel
      */
-    private @Nullable Object send(SentinelMonitor monitor, String remedy, long deadline, String subcommand, String... arguments) throws EngineException {
-        String[] command = Stream.concat(Stream.of("SENTINEL", subcommand, monitor.name()), Stream.of(arguments)).toArray(String[]::new);
+    private @Nullable Object send(
+            SentinelMonitor monitor, String remedy, long deadline, String subcommand, String... arguments)
+            throws EngineException {
+        String[] command = Stream.concat(Stream.of("SENTINEL", subcommand, monitor.name()), Stream.of(arguments))
+                .toArray(String[]::new);
         long end = Math.min(deadline, System.nanoTime() + REQUEST_NANOS);
         try (RedisConnection sentinel = connections.connectTo(monitor.sentinel(), connections.hasTls(), end)) {
             try {
@@ -271,7 +334,9 @@ final class SentinelHandover {
                 sentinel.call(end, "SENTINEL", "MYID");
                 return sentinel.call(end, command);
             } catch (RedisException e) {
-                Credentials login = settings.sentinel().login() != null ? settings.sentinel().login() : monitor.account();
+                Credentials login = settings.sentinel().login() != null
+                        ? settings.sentinel().login()
+                        : monitor.account();
                 if (login == null || !isDenied(e)) {
                     throw e;
                 }
@@ -285,8 +350,10 @@ final class SentinelHandover {
             if (String.valueOf(e.getMessage()).startsWith("ERR No such master")) {
                 return null;
             }
-            throw new EngineException(Problem.withPeriod("SENTINEL " + subcommand + " was rejected by " + monitor + ": " + e.getMessage())
-                    + (isDenied(e) ? " Set server.sentinel-credentials-file for each agent of the group." : ""), e);
+            throw new EngineException(
+                    Problem.withPeriod("SENTINEL " + subcommand + " was rejected by " + monitor + ": " + e.getMessage())
+                            + (isDenied(e) ? " Set server.sentinel-credentials-file for each agent of the group." : ""),
+                    e);
         } catch (IOException e) {
             throw unreachable(monitor, e, remedy);
         }

@@ -28,7 +28,9 @@ record SentinelMonitor(HostPort sentinel, String name, Map<String, String> optio
         stored.forEach((key, value) -> {
             if (key.startsWith(KEY_PREFIX)) {
                 String[] parts = key.split(" ", 4);
-                monitors.computeIfAbsent(parts[1] + " " + parts[2], unused -> new SentinelMonitor(HostPort.parse(parts[1]), parts[2], new TreeMap<>()))
+                monitors.computeIfAbsent(
+                                parts[1] + " " + parts[2],
+                                unused -> new SentinelMonitor(HostPort.parse(parts[1]), parts[2], new TreeMap<>()))
                         .options()
                         .put(parts[3], value);
             }

@@ -179,7 +179,9 @@ record ServerInfo(
         Fields f = new Fields(values);
         boolean primary = f.text("role").equals("master");
         boolean syncing = f.flag("master_sync_in_progress");
-        HostPort source = primary || f.text("master_host").isEmpty() || f.text("master_host").equals(IdleSource.HOST)
+        HostPort source = primary
+                        || f.text("master_host").isEmpty()
+                        || f.text("master_host").equals(IdleSource.HOST)
                 ? null
                 : new HostPort(f.text("master_host"), (int) f.number("master_port", 0));
         long offset = f.number("master_repl_offset", 0);

@@ -40,8 +40,13 @@ public final class MemoryPreparer implements ServerPreparer {
         boolean release = purpose == Purpose.RELEASE;
         return Stream.of(Method.values())
                 .filter(method -> applied.contains(method) == release)
-                .map(method -> new ServerChange(method.name().toLowerCase(Locale.ROOT) + "_setting",
-                        release ? "ON" : "OFF", release ? "OFF" : "ON", method, method == Method.ONLINE ? 1 : 0, ""))
+                .map(method -> new ServerChange(
+                        method.name().toLowerCase(Locale.ROOT) + "_setting",
+                        release ? "ON" : "OFF",
+                        release ? "OFF" : "ON",
+                        method,
+                        method == Method.ONLINE ? 1 : 0,
+                        ""))
                 .toList();
     }
 

@@ -36,7 +36,9 @@ class RedisReplyFuzzTest {
             null,
             new ServerTimeouts(1_000, 1_000, 1_000, 2),
             Path.of("state"),
-            false, ServerCommands.NONE, SentinelAccess.DEFAULT));
+            false,
+            ServerCommands.NONE,
+            SentinelAccess.DEFAULT));
 
     @Test
     void anyReplyIsParsedOrRejected() {

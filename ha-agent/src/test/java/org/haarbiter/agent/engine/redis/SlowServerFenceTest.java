@@ -96,7 +96,9 @@ class SlowServerFenceTest {
                     null,
                     new ServerTimeouts(1_000, 1_000, 1_000, 2),
                     directory,
-                    false, ServerCommands.NONE, SentinelAccess.DEFAULT);
+                    false,
+                    ServerCommands.NONE,
+                    SentinelAccess.DEFAULT);
             RedisConnections connections = new RedisConnections(settings);
             RedisProcess redisProcess = new RedisProcess(child, "");
             try (ReconnectingRedisConnection connection = new ReconnectingRedisConnection(connections);

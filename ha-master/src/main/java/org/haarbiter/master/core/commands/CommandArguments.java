@@ -274,6 +274,8 @@ public final class CommandArguments {
     }
 
     private static String label(Enum<?> constant) {
-        return constant instanceof SitePolicy policy ? policy.label() : constant.name().toLowerCase(Locale.ROOT);
+        return constant instanceof SitePolicy policy
+                ? policy.label()
+                : constant.name().toLowerCase(Locale.ROOT);
     }
 }

@@ -43,13 +43,16 @@ public final class CommandValidator {
         }
         boolean allowsUnknownGroup = command instanceof AdminCommand.RegisterGroup
                 || command instanceof AdminCommand.ReserveGroup
-                || (command instanceof AdminCommand.DeleteGroup && (state.isOwnedElsewhere(group) || state.releasedGroup(group) != null));
+                || (command instanceof AdminCommand.DeleteGroup
+                        && (state.isOwnedElsewhere(group) || state.releasedGroup(group) != null));
         if (!group.isEmpty() && !groups.contains(group) && !allowsUnknownGroup) {
             return CommandOutcome.rejected("no group '" + group + "' (known: " + String.join(", ", groups) + ")");
         }
-        if (TransitionRules.isDetaching(state, group) && !(command instanceof AdminCommand.Release || command instanceof AdminCommand.DeleteGroup)) {
-            return CommandOutcome.rejected("group '" + group + "' is being released, and its primary may be writable without a lease"
-                    + " (hactl release " + group + " completes that)");
+        if (TransitionRules.isDetaching(state, group)
+                && !(command instanceof AdminCommand.Release || command instanceof AdminCommand.DeleteGroup)) {
+            return CommandOutcome.rejected(
+                    "group '" + group + "' is being released, and its primary may be writable without a lease"
+                            + " (hactl release " + group + " completes that)");
         }
         String conflict = null;
         if (command instanceof AdminCommand.TrafficClassScoped scoped) {
@@ -148,7 +151,8 @@ public final class CommandValidator {
             return CommandOutcome.rejected(result.problem());
         }
         for (String member : after.promotion().priorities().keySet()) {
-            if (!group.members().containsKey(member) && !before.promotion().priorities().containsKey(member)) {
+            if (!group.members().containsKey(member)
+                    && !before.promotion().priorities().containsKey(member)) {
                 return SwitchoverInitiator.rejectUnknownMember(group, member);
             }
         }
@@ -204,7 +208,8 @@ public final class CommandValidator {
                 "");
     }
 
-    private static PromotionPolicy applyPromotionChange(PromotionPolicy before, PolicyPatch patch, @Nullable SitePolicy sitePolicy) {
+    private static PromotionPolicy applyPromotionChange(
+            PromotionPolicy before, PolicyPatch patch, @Nullable SitePolicy sitePolicy) {
         TreeMap<String, Long> priorities = new TreeMap<>(before.priorities());
         if (patch.promotionPriorities() != null) {
             priorities.putAll(patch.promotionPriorities());
@@ -264,7 +269,8 @@ public final class CommandValidator {
         }
         if (snapshot.state().releasedGroup(name) != null) {
             return CommandOutcome.accepted(
-                    new MemberEntries.GroupDeleted(name, 0, command.actor(), command.reason(), snapshot.timestampMillis()),
+                    new MemberEntries.GroupDeleted(
+                            name, 0, command.actor(), command.reason(), snapshot.timestampMillis()),
                     "the DNS records of the released group '" + name + "' will be removed");
         }
         if (!snapshot.ownerCluster().isEmpty()) {

@@ -54,7 +54,8 @@ final class EnrollmentCommands {
     static CommandOutcome revokeToken(ClusterState state, AdminCommand.RevokeToken command, long timestampMillis) {
         return state.enrollments().tokens().containsKey(command.id())
                 ? CommandOutcome.accepted(
-                        new EnrollmentEntries.TokenRevoked(command.id(), command.actor(), command.reason(), timestampMillis),
+                        new EnrollmentEntries.TokenRevoked(
+                                command.id(), command.actor(), command.reason(), timestampMillis),
                         "token " + command.id() + " is revoked; certificates that were issued with it stay valid")
                 : CommandOutcome.rejected("no token '" + command.id() + "' (see hactl token list)");
     }
@@ -62,13 +63,16 @@ final class EnrollmentCommands {
     static CommandOutcome revokeCertificate(
             ClusterState state, AdminCommand.RevokeCertificate command, long timestampMillis) {
         Enrollments enrollments = state.enrollments();
-        Enrollments.Holder holder = enrollments.holder(Objects.requireNonNullElse(command.group(), ""), command.member());
+        Enrollments.Holder holder =
+                enrollments.holder(Objects.requireNonNullElse(command.group(), ""), command.member());
         if (holder == null || enrollments.isRevoked(holder)) {
-            return CommandOutcome.rejected("'" + command.member() + "' has no valid certificate from the masters (see hactl"
-                    + " certificate list); revoke other certificates in tls.revoked-serials-file");
+            return CommandOutcome.rejected(
+                    "'" + command.member() + "' has no valid certificate from the masters (see hactl"
+                            + " certificate list); revoke other certificates in tls.revoked-serials-file");
         }
         if (holder.group().isEmpty() && enrollments.roster().masters().containsKey(holder.name())) {
-            return CommandOutcome.rejected(holder.label() + " is a voter (first run 'hactl master remove " + holder.name() + " --reason ...')");
+            return CommandOutcome.rejected(holder.label() + " is a voter (first run 'hactl master remove "
+                    + holder.name() + " --reason ...')");
         }
         List<String> dependents = enrollments.holders().values().stream()
                 .filter(other -> other.keyIds().indexOf(holder.keyId()) > 0 && !enrollments.isRevoked(other))

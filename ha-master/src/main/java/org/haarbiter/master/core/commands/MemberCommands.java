@@ -269,7 +269,8 @@ final class MemberCommands {
             for (Member other : GoalPlanner.donors(group, snapshot.reports())) {
                 ReceivedReport otherReport = snapshot.reportOf(other.name());
                 if (otherReport != null && (donor == null || donor.equals(other.name()))) {
-                    return CommandOutcome.rejected(command.member() + " runs version " + lastReport.report().version()
+                    return CommandOutcome.rejected(command.member() + " runs version "
+                            + lastReport.report().version()
                             + " and cannot use the data files of " + other.name() + ", which runs "
                             + otherReport.report().version() + " (install the donor's version first)");
                 }

@@ -47,7 +47,8 @@ final class MoveCommands {
             return CommandOutcome.rejected("group '" + group.name() + "' has " + override
                     + ", which would not move with it (end it first; see hactl group show " + group.name() + ")");
         }
-        return ownerChanged(snapshot, command.to(), group.epoch(), command, "is handed over to cluster " + command.to());
+        return ownerChanged(
+                snapshot, command.to(), group.epoch(), command, "is handed over to cluster " + command.to());
     }
 
     /** Describes an operator override that the other arbiter cluster would not inherit; null if there is none. */

@@ -59,27 +59,40 @@ public final class TransitionCommands {
         Group group = snapshot.adopted();
         return snapshot.isUnreachable(group.primary())
                 ? CommandOutcome.accepted(
-                        new TransitionEntries.GroupReleased(group.name(), group.epoch(), command.actor(), snapshot.timestampMillis()),
+                        new TransitionEntries.GroupReleased(
+                                group.name(), group.epoch(), command.actor(), snapshot.timestampMillis()),
                         "released without the agent of " + group.primary() + "; check that its server is writable")
                 : CommandOutcome.rejected("the lease of " + group.primary() + " is being ended; retry the command");
     }
 
-    private static CommandOutcome request(GroupSnapshot snapshot, Purpose purpose, boolean noSwitchover, boolean ignoreUnmanaged, AdminCommand command) {
+    private static CommandOutcome request(
+            GroupSnapshot snapshot,
+            Purpose purpose,
+            boolean noSwitchover,
+            boolean ignoreUnmanaged,
+            AdminCommand command) {
         Assessment assessment = assess(snapshot, purpose, noSwitchover, ignoreUnmanaged);
         if (assessment.state() != State.READY) {
             return CommandOutcome.rejected(assessment.message());
         }
-        Transition.Request request = new Transition.Request(purpose, noSwitchover, assessment.members().names(), command.actor());
+        Transition.Request request = new Transition.Request(
+                purpose, noSwitchover, assessment.members().names(), command.actor());
         return CommandOutcome.accepted(
-                new TransitionEntries.TransitionRequested(snapshot.name(), request, command.reason(), snapshot.timestampMillis()),
+                new TransitionEntries.TransitionRequested(
+                        snapshot.name(), request, command.reason(), snapshot.timestampMillis()),
                 purpose.name().toLowerCase(Locale.ROOT) + " started");
     }
 
     /** Determines whether a command could start now. */
-    public static Assessment assess(GroupSnapshot snapshot, Purpose purpose, boolean noSwitchover, boolean ignoreUnmanaged) {
+    public static Assessment assess(
+            GroupSnapshot snapshot, Purpose purpose, boolean noSwitchover, boolean ignoreUnmanaged) {
         Transition running = snapshot.state().runningTransition(snapshot.name());
-        // A release leaves out the members whose agents are gone, so that a lost host cannot keep the others from being restored.
-        TransitionMembers members = new TransitionMembers(snapshot, purpose, running == null ? 0 : running.taskId(),
+        // A release leaves out the members whose agents are gone, so that a lost host cannot keep the others from being
+        // restored.
+        TransitionMembers members = new TransitionMembers(
+                snapshot,
+                purpose,
+                running == null ? 0 : running.taskId(),
                 purpose == Purpose.ADOPTION ? snapshot.reports().keySet() : Set.of());
         if (running != null) {
             return new Assessment(State.READY, "", members);
@@ -89,11 +102,17 @@ public final class TransitionCommands {
             return new Assessment(State.REJECTED, obstacle, members);
         }
         if (!members.allAnswered()) {
-            return new Assessment(State.PLANNING, "the agents have not reported their plans yet; retry the command", members);
+            return new Assessment(
+                    State.PLANNING, "the agents have not reported their plans yet; retry the command", members);
         }
         boolean adopted = snapshot.group() != null;
-        if (adopted == (purpose == Purpose.ADOPTION) && members.matching(member -> !members.changes(member).isEmpty()).isEmpty()) {
-            return new Assessment(State.DONE, adopted ? "already adopted" : "not adopted, and no setting has to be restored", members);
+        if (adopted == (purpose == Purpose.ADOPTION)
+                && members.matching(member -> !members.changes(member).isEmpty())
+                        .isEmpty()) {
+            return new Assessment(
+                    State.DONE,
+                    adopted ? "already adopted" : "not adopted, and no setting has to be restored",
+                    members);
         }
         if (adopted) {
             obstacle = members.notReplicating();
@@ -103,7 +122,9 @@ public final class TransitionCommands {
         if (obstacle == null && !noSwitchover && (adopted || purpose == Purpose.ADOPTION)) {
             obstacle = switchoverObstacle(members, purpose);
         }
-        return obstacle == null ? new Assessment(State.READY, "", members) : new Assessment(State.REJECTED, obstacle, members);
+        return obstacle == null
+                ? new Assessment(State.READY, "", members)
+                : new Assessment(State.REJECTED, obstacle, members);
     }
 
     private static @Nullable String groupObstacle(GroupSnapshot snapshot, TransitionMembers members) {
@@ -123,15 +144,20 @@ public final class TransitionCommands {
         }
         String down = members.notRunning();
         if (down != null) {
-            return down + (group == null ? " (start it)" : " (start it, or remove a member that is permanently gone with 'hactl member remove')");
+            return down
+                    + (group == null
+                            ? " (start it)"
+                            : " (start it, or remove a member that is permanently gone with 'hactl member remove')");
         }
-        if (group != null && (LogRecovery.isOutdated(snapshot) || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
+        if (group != null
+                && (LogRecovery.isOutdated(snapshot) || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
             return "the primary is unhealthy (hactl why " + group.name() + ")";
         }
         return members.error();
     }
 
-    private static @Nullable String adoptionObstacle(GroupSnapshot snapshot, TransitionMembers members, boolean ignoreUnmanaged) {
+    private static @Nullable String adoptionObstacle(
+            GroupSnapshot snapshot, TransitionMembers members, boolean ignoreUnmanaged) {
         if (AdoptionRule.checkRequested(snapshot, "", true) instanceof Verdict.Block block) {
             return block.message();
         }
@@ -142,12 +168,15 @@ public final class TransitionCommands {
         String primary = members.primary();
         List<String> connected = Objects.requireNonNull(members.status(primary)).replicas();
         if (connected.isEmpty()) {
-            connected = members.report(primary).ackStatus().replicas().connections().stream().map(ReplicaConnections.Connection::describe).toList();
+            connected = members.report(primary).ackStatus().replicas().connections().stream()
+                    .map(ReplicaConnections.Connection::describe)
+                    .toList();
         }
         int managed = members.names().size() - 1;
         return ignoreUnmanaged || connected.size() <= managed
                 ? null
-                : primary + " has " + connected.size() + " replicas (" + String.join(", ", connected) + "), but agents report for only " + managed
+                : primary + " has " + connected.size() + " replicas (" + String.join(", ", connected)
+                        + "), but agents report for only " + managed
                         + "; a replica without an agent is neither prepared nor repointed after a switch"
                         + " (run ha-agent join on its host, or add --ignore-unmanaged-replicas)";
     }
@@ -164,14 +193,19 @@ public final class TransitionCommands {
                     + " is delayed (remove the delay for now, or use --no-switchover)";
         }
         List<String> reasons = new ArrayList<>();
-        for (String candidate : members.matching(member -> target.equals(primary) ? !member.equals(primary) : member.equals(target))) {
+        for (String candidate :
+                members.matching(member -> target.equals(primary) ? !member.equals(primary) : member.equals(target))) {
             MemberReport report = members.report(candidate);
             List<Problem> blockers = AdoptionRule.lastingBlockers(report);
             if (report.electable() && blockers.isEmpty()) {
                 return null;
             }
-            reasons.add(candidate + ": " + (blockers.isEmpty() ? "Its settings forbid its promotion." : blockers.get(0).text()));
+            reasons.add(candidate + ": "
+                    + (blockers.isEmpty()
+                            ? "Its settings forbid its promotion."
+                            : blockers.get(0).text()));
         }
-        return "a switchover is needed, but no candidate is eligible (--no-switchover keeps " + primary + " as the primary). " + String.join(" ", reasons);
+        return "a switchover is needed, but no candidate is eligible (--no-switchover keeps " + primary
+                + " as the primary). " + String.join(" ", reasons);
     }
 }

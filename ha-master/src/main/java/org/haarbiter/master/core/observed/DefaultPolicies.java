@@ -31,7 +31,11 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
 
     /** Uses the given policy for every kind of group that supports it, and adopts groups automatically. */
     public static DefaultPolicies of(Policy policy) {
-        return new DefaultPolicies(policy, policy.durability() == Durability.LOSSLESS ? ASYNCHRONOUS : policy, policy, AdoptionMode.AUTOMATIC);
+        return new DefaultPolicies(
+                policy,
+                policy.durability() == Durability.LOSSLESS ? ASYNCHRONOUS : policy,
+                policy,
+                AdoptionMode.AUTOMATIC);
     }
 
     /** A copy with this adoption mode. */

@@ -32,7 +32,9 @@ public record ObservedPrimary(String member, long healthyNanos, long failureReco
         }
         boolean primary = current
                 || all.stream().filter(other -> actsAsPrimary(other.report())).count() == 1
-                || all.stream().anyMatch(other -> report.address().equals(other.report().source()));
+                || all.stream()
+                        .anyMatch(
+                                other -> report.address().equals(other.report().source()));
         return primary ? new ObservedPrimary(report.member(), latest.arrivedNanos(), failureRecordedNanos) : this;
     }
 

@@ -42,7 +42,18 @@ public record Timeouts(
 
     /** A copy with these policies. */
     public Timeouts withPolicies(DefaultPolicies other) {
-        return new Timeouts(heartbeatTimeoutMillis, leaseMillis, maxClockDriftPerMille, replicaWaitMillis, waits, other, onQuorumLoss, massFailure, cooldown, readMaxLagMillis, hooks);
+        return new Timeouts(
+                heartbeatTimeoutMillis,
+                leaseMillis,
+                maxClockDriftPerMille,
+                replicaWaitMillis,
+                waits,
+                other,
+                onQuorumLoss,
+                massFailure,
+                cooldown,
+                readMaxLagMillis,
+                hooks);
     }
 
     /** The lowest possible limit on a candidate's lag, in ms. */

@@ -68,7 +68,9 @@ public final class AdoptionRule {
                 .flatMap(member -> member.report().problems().stream())
                 .anyMatch(problem -> problem.code() == ProblemCode.REDIS_SENTINEL_ATTACHED);
         return monitored && !isAlreadyManaged(snapshot)
-                ? new Block("not adopted: Redis Sentinel monitors the group, and would fail it over too", ObservationRule.remedy(snapshot))
+                ? new Block(
+                        "not adopted: Redis Sentinel monitors the group, and would fail it over too",
+                        ObservationRule.remedy(snapshot))
                 : checkUnowned(snapshot);
     }
 
@@ -89,7 +91,8 @@ public final class AdoptionRule {
     public static boolean isPaused(GroupSnapshot snapshot) {
         return snapshot.state().fleetPause() != null
                 || snapshot.reports().values().stream()
-                        .map(member -> snapshot.state().sites().get(member.report().site()))
+                        .map(member ->
+                                snapshot.state().sites().get(member.report().site()))
                         .anyMatch(site -> site != null && site.pause() != null);
     }
 
@@ -243,7 +246,8 @@ public final class AdoptionRule {
         if (staleReason != null) {
             return new Block("not adopted: " + staleReason, namePrimaryRemedy(snapshot));
         }
-        List<Problem> blockers = requester == null ? root.report().eligibility().blockers() : lastingBlockers(root.report());
+        List<Problem> blockers =
+                requester == null ? root.report().eligibility().blockers() : lastingBlockers(root.report());
         if (!blockers.isEmpty()) {
             // After adoption its agent would have to fence it and enable writes, and it can do neither.
             return new Block(
@@ -261,7 +265,8 @@ public final class AdoptionRule {
             if (report.member().equals(root.report().member())) {
                 continue;
             }
-            if (!report.positionKind().streamed() && !report.hasSource(root.report().address())) {
+            if (!report.positionKind().streamed()
+                    && !report.hasSource(root.report().address())) {
                 return new Block("not adopted: " + report.member() + " replicates from " + report.source()
                         + ", which is not the address of " + root.report().member() + " ("
                         + root.report().address() + ")");
@@ -281,8 +286,9 @@ public final class AdoptionRule {
                                 snapshot, " --accept-data-loss", "To adopt the group without those writes"));
             }
         }
-        if (requester == null && snapshot.nowNanos() - settledSince
-                < Timeouts.nanos(snapshot.timeouts().waits().adoptionDelayMillis())) {
+        if (requester == null
+                && snapshot.nowNanos() - settledSince
+                        < Timeouts.nanos(snapshot.timeouts().waits().adoptionDelayMillis())) {
             return new Block("not adopted yet: waiting for the topology to be stable");
         }
         return adopt(
@@ -399,11 +405,10 @@ public final class AdoptionRule {
             // A replica of the primary may have sent acks, and counts even while it is down. Other members join once
             // they are fenced and their history is known: a former writer may have commits that are still waiting, and
             // that appear in no position until its server restarts.
-            boolean replicates = (primary.positionKind().streamed()
-                            ? !report.writable()
-                            : report.hasSource(primary.address()))
-                    && (primaryReport.received().covers(lastReport.received())
-                            || (primary.writable() && !acceptDataLoss));
+            boolean replicates =
+                    (primary.positionKind().streamed() ? !report.writable() : report.hasSource(primary.address()))
+                            && (primaryReport.received().covers(lastReport.received())
+                                    || (primary.writable() && !acceptDataLoss));
             boolean inSync = report.member().equals(primary.member()) || replicates;
             MembershipStatus status = inSync ? MembershipStatus.IN_SYNC : MembershipStatus.OUT_OF_SYNC;
             members.put(report.member(), Member.of(report, status));

@@ -33,7 +33,9 @@ final class CandidateFilter {
                         ? EligibilityCheck.forbiddenReason(
                                                 snapshot, snapshot.adopted().member(name))
                                         == null
-                                && EligibilityCheck.policyExclusion(snapshot, snapshot.adopted().member(name)) == null
+                                && EligibilityCheck.policyExclusion(
+                                                snapshot, snapshot.adopted().member(name))
+                                        == null
                                 && !StalledPromotion.isStillStalled(snapshot, lastReport, sealing)
                         : sealing.target().equals(name) && EligibilityCheck.unconfirmedAddress(snapshot, name) == null);
     }
@@ -42,7 +44,8 @@ final class CandidateFilter {
     static List<ReceivedReport> excludedOnlyByPolicy(GroupSnapshot snapshot, List<ReceivedReport> members) {
         return members.stream()
                 .filter(lastReport -> {
-                    Member member = snapshot.adopted().member(lastReport.report().member());
+                    Member member =
+                            snapshot.adopted().member(lastReport.report().member());
                     return EligibilityCheck.policyExclusion(snapshot, member) != null
                             && snapshot.isInState(ServerState.RUNNING, member.name())
                             && EligibilityCheck.ineligibleReasonIgnoringPolicy(snapshot, member) == null;

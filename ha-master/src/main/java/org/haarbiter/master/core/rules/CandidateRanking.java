@@ -30,12 +30,17 @@ public final class CandidateRanking {
         List<ReceivedReport> candidates = shortlist(snapshot, all);
         Comparator<ReceivedReport> order = byPreference(snapshot);
         ReceivedReport first = Collections.min(candidates, order);
-        return mostApplied(snapshot, candidates.stream().filter(other -> order.compare(other, first) == 0).toList());
+        return mostApplied(
+                snapshot,
+                candidates.stream()
+                        .filter(other -> order.compare(other, first) == 0)
+                        .toList());
     }
 
     /** True if the operator prefers the member to the other one, and nothing more important speaks against it. */
     static boolean isPreferredTo(GroupSnapshot snapshot, ReceivedReport member, ReceivedReport other) {
-        return byPreference(snapshot).compare(member, other) < 0 && shortlist(snapshot, List.of(member, other)).contains(member);
+        return byPreference(snapshot).compare(member, other) < 0
+                && shortlist(snapshot, List.of(member, other)).contains(member);
     }
 
     /**
@@ -49,7 +54,9 @@ public final class CandidateRanking {
                 ? PolicyPatch.DEFAULT_PROMOTION_PRIORITY
                 : lastReport.report().priority();
         Group group = snapshot.group();
-        return group == null || reported == 0 ? reported : group.policy().promotion().priorities().getOrDefault(member, reported);
+        return group == null || reported == 0
+                ? reported
+                : group.policy().promotion().priorities().getOrDefault(member, reported);
     }
 
     /** The preferences that apply to the member, as a message suffix; empty if there are none. */
@@ -61,7 +68,9 @@ public final class CandidateRanking {
                         ? ""
                         : "; " + member + (isRemote(group, member) ? " is outside" : " is in") + " site '"
                                 + group.homeSite() + "' (site policy " + sitePolicy.label() + ")")
-                + (priority == PolicyPatch.DEFAULT_PROMOTION_PRIORITY ? "" : "; " + member + " has promotion priority " + priority);
+                + (priority == PolicyPatch.DEFAULT_PROMOTION_PRIORITY
+                        ? ""
+                        : "; " + member + " has promotion priority " + priority);
     }
 
     private static boolean isRemote(Group group, String member) {
@@ -71,7 +80,8 @@ public final class CandidateRanking {
     private static Comparator<ReceivedReport> byPreference(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         boolean siteMatters = group.policy().promotion().sitePolicy() != SitePolicy.ANY;
-        return Comparator.comparing((ReceivedReport r) -> siteMatters && isRemote(group, r.report().member()))
+        return Comparator.comparing((ReceivedReport r) ->
+                        siteMatters && isRemote(group, r.report().member()))
                 .thenComparing(r -> priority(snapshot, r.report().member()) == 0)
                 .thenComparingLong(r -> priority(snapshot, r.report().member()));
     }

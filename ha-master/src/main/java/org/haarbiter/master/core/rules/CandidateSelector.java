@@ -96,10 +96,10 @@ public final class CandidateSelector {
                 : group.policy().promotion().catchUpTimeoutMillis();
         boolean targetTimedOut = target != null
                 && !(original.acceptDataLoss() && snapshot.isInState(ServerState.RUNNING, target))
-                && snapshot.phaseNanos()
-                        >= Timeouts.nanos(targetMillis);
+                && snapshot.phaseNanos() >= Timeouts.nanos(targetMillis);
         Phase.Sealing sealing = targetTimedOut ? new Phase.Sealing(original.trigger(), null, false, catchUp) : original;
-        if (catchUp == null && snapshot.timestamps().hookVeto() == null
+        if (catchUp == null
+                && snapshot.timestamps().hookVeto() == null
                 && snapshot.phaseNanos()
                         < Timeouts.nanos(snapshot.timeouts().hooks().failoverMillis())) {
             return new Block(
@@ -221,15 +221,11 @@ public final class CandidateSelector {
         if (catchUp != null) {
             return catchUp;
         }
-        List<ReceivedReport> complete = proved.stream().filter(candidates::contains).toList();
+        List<ReceivedReport> complete =
+                proved.stream().filter(candidates::contains).toList();
         if (!complete.isEmpty()) {
             ReceivedReport best = CandidateRanking.best(snapshot, complete);
-            return select(
-                    snapshot,
-                    best,
-                    best.received(),
-                    sealed,
-                    proof);
+            return select(snapshot, best, best.received(), sealed, proof);
         }
         if (returnedMember != null) {
             return select(snapshot, returnedMember, returnedMember.received(), sealed, RETURNED_PROOF);
@@ -308,7 +304,8 @@ public final class CandidateSelector {
                         : "most advanced replica, which may be missing the last writes; ";
         Fire catchUp = proved.isEmpty()
                 ? null
-                : FailoverCatchUp.start(snapshot, sealing, sealed, proved, basis + fenceProof + describeLoss(snapshot, proved.get(0)));
+                : FailoverCatchUp.start(
+                        snapshot, sealing, sealed, proved, basis + fenceProof + describeLoss(snapshot, proved.get(0)));
         if (catchUp != null) {
             return catchUp;
         }
@@ -370,29 +367,32 @@ public final class CandidateSelector {
                 best,
                 targetPosition(best, sealing),
                 sealed,
-                basis
-                        + fenceProof
-                        + describeLoss(snapshot, best));
+                basis + fenceProof + describeLoss(snapshot, best));
     }
 
     /** The most advanced replicas that pass the data checks of {@link #selectByPositions}, whether eligible or not. */
-    private static List<ReceivedReport> provedByPosition(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed) {
+    private static List<ReceivedReport> provedByPosition(
+            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed) {
         Group group = snapshot.adopted();
         return LosslessProof.mostAdvanced(snapshot, sealed).stream()
                 .filter(replica -> sealing.acceptDataLoss()
                         || (!LosslessProof.isUnconfirmedAfterLoss(snapshot, replica)
-                                && (replica.report().historyComplete() || !LosslessProof.unsealedMayBeAhead(group, sealed))
-                                && (group.durability() != Durability.BOUNDED || snapshot.lagLimitViolation(replica) == null)))
+                                && (replica.report().historyComplete()
+                                        || !LosslessProof.unsealedMayBeAhead(group, sealed))
+                                && (group.durability() != Durability.BOUNDED
+                                        || snapshot.lagLimitViolation(replica) == null)))
                 .toList();
     }
 
     /** Blocks if only the promotion policy prevents the selection of one of these members; otherwise null. */
-    static @Nullable Block blockedByPolicy(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> members) {
+    static @Nullable Block blockedByPolicy(
+            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> members) {
         List<ReceivedReport> excluded = CandidateFilter.excludedOnlyByPolicy(snapshot, members);
         if (excluded.isEmpty() || sealing.target() != null) {
             return null;
         }
-        Member best = snapshot.adopted().member(CandidateRanking.best(snapshot, excluded).report().member());
+        Member best = snapshot.adopted()
+                .member(CandidateRanking.best(snapshot, excluded).report().member());
         return new Block(
                 best.name() + " has the newest data, but " + EligibilityCheck.policyExclusion(snapshot, best),
                 Remedy.overridePolicy(snapshot, excluded));
@@ -545,7 +545,9 @@ public final class CandidateSelector {
         if (group.phase() instanceof Phase.Sealing sealing && sealing.catchUp() != null) {
             FailoverCatchUp.updateCompatible(group, sealing.catchUp(), targetPosition, compatible);
         }
-        String reason = proof + CandidateRanking.describePreference(snapshot, candidate.report().member());
+        String reason = proof
+                + CandidateRanking.describePreference(
+                        snapshot, candidate.report().member());
         TreeMap<String, String> evidence = new TreeMap<>(snapshot.evidence());
         evidence.putAll(snapshot.timestamps().switchDurations());
         evidence.putAll(proofEvidence);

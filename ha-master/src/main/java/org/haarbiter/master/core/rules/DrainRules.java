@@ -62,8 +62,10 @@ final class DrainRules {
             for (Member replica : group.replicas()) {
                 ReceivedReport other = snapshot.reportOf(replica.name());
                 // Repointing a replica may discard what it has only received.
-                if (!replica.name().equals(draining.candidate()) && (other == null || !other.applied().covers(primary.received()))) {
-                    return new Skip(replica.name() + " has not applied all transactions of " + group.primary() + " yet");
+                if (!replica.name().equals(draining.candidate())
+                        && (other == null || !other.applied().covers(primary.received()))) {
+                    return new Skip(
+                            replica.name() + " has not applied all transactions of " + group.primary() + " yet");
                 }
             }
         }

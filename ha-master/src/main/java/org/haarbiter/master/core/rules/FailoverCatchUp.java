@@ -34,7 +34,11 @@ final class FailoverCatchUp {
      * @param proof why they do
      */
     static @Nullable Fire start(
-            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> sealed, List<ReceivedReport> proved, String proof) {
+            GroupSnapshot snapshot,
+            Phase.Sealing sealing,
+            List<ReceivedReport> sealed,
+            List<ReceivedReport> proved,
+            String proof) {
         Group group = snapshot.adopted();
         if (group.positionKind().streamed() || timeoutMillis(snapshot) == 0) {
             return null;
@@ -62,10 +66,12 @@ final class FailoverCatchUp {
             return null;
         }
         String first = CandidateRanking.preferred(snapshot, behind).report().member();
-        String reason = String.join(", ", names(behind)) + " must first catch up from " + donorName + CandidateRanking.describePreference(snapshot, first);
+        String reason = String.join(", ", names(behind)) + " must first catch up from " + donorName
+                + CandidateRanking.describePreference(snapshot, first);
         Phase.CatchUp catchUp = new Phase.CatchUp(donorName, donor.received().toString(), replicas, proof);
         return new Fire(
-                new SwitchEntries.CatchUpStarted(group.name(), group.epoch(), catchUp, sealing.target(), reason, snapshot.timestampMillis()),
+                new SwitchEntries.CatchUpStarted(
+                        group.name(), group.epoch(), catchUp, sealing.target(), reason, snapshot.timestampMillis()),
                 reason);
     }
 
@@ -89,9 +95,11 @@ final class FailoverCatchUp {
                 .toList();
         String awaited = String.join(", ", names(preferredTo(snapshot, sealing, best, replicas)));
         if (!awaited.isEmpty() && snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis(snapshot))) {
-            return new Block("waiting up to " + timeoutMillis(snapshot) + " ms for " + awaited + " to catch up from " + catchUp.donor());
+            return new Block("waiting up to " + timeoutMillis(snapshot) + " ms for " + awaited + " to catch up from "
+                    + catchUp.donor());
         }
-        String timeout = awaited + " did not catch up from " + catchUp.donor() + " within " + timeoutMillis(snapshot) + " ms";
+        String timeout =
+                awaited + " did not catch up from " + catchUp.donor() + " within " + timeoutMillis(snapshot) + " ms";
         if (best == null) {
             best = oldPrimary(snapshot, sealing, catchUp, sealed);
         }
@@ -112,10 +120,16 @@ final class FailoverCatchUp {
 
     /** The donor from which this member must replicate now; null if it must be sealed. */
     static @Nullable Member source(
-            Group group, Phase.CatchUp catchUp, ReceivedReport replica, Map<String, ReceivedReport> reports, Timeouts timeouts) {
+            Group group,
+            Phase.CatchUp catchUp,
+            ReceivedReport replica,
+            Map<String, ReceivedReport> reports,
+            Timeouts timeouts) {
         ReceivedReport donor = reports.get(catchUp.donor());
         Position position = group.positionKind().parse(catchUp.position());
-        if (donor == null || !catchUp.replicas().contains(replica.report().member()) || replica.received().covers(position)) {
+        if (donor == null
+                || !catchUp.replicas().contains(replica.report().member())
+                || replica.received().covers(position)) {
             return null;
         }
         boolean donorAvailable = donor.report().state() == ServerState.RUNNING
@@ -123,7 +137,8 @@ final class FailoverCatchUp {
                 && donor.received().covers(position)
                 && replica.arrivedNanos() - donor.arrivedNanos() < Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
         // A source sends only what it has applied, and MariaDB rejects a replica that is ahead of that.
-        boolean tooEarly = replica.report().sealedEpoch() == group.epoch() && !donor.applied().covers(replica.received());
+        boolean tooEarly = replica.report().sealedEpoch() == group.epoch()
+                && !donor.applied().covers(replica.received());
         return donorAvailable && !tooEarly ? group.members().get(catchUp.donor()) : null;
     }
 
@@ -144,7 +159,8 @@ final class FailoverCatchUp {
     /** The old primary, if it is back with all of the donor's transactions. */
     private static @Nullable ReceivedReport oldPrimary(
             GroupSnapshot snapshot, Phase.Sealing sealing, Phase.CatchUp catchUp, List<ReceivedReport> sealed) {
-        ReceivedReport primary = OldPrimaryFenceCheck.sealedReport(snapshot, snapshot.adopted().primary());
+        ReceivedReport primary =
+                OldPrimaryFenceCheck.sealedReport(snapshot, snapshot.adopted().primary());
         return primary != null
                         && primary.isFenced(snapshot.adopted().epoch())
                         && hasPosition(snapshot, primary, catchUp)
@@ -167,21 +183,26 @@ final class FailoverCatchUp {
                     && EligibilityCheck.promotionBlocker(snapshot, group.member(name)) == null
                     && group.committedPart(replica.received()).covers(replica.received())
                     && (previous == null || hasPosition(snapshot, replica, previous));
-            if (usable && (donor == null || (previous != null && previous.donor().equals(name)))) {
+            if (usable
+                    && (donor == null || (previous != null && previous.donor().equals(name)))) {
                 donor = replica;
             }
         }
         return donor;
     }
 
-    private static @Nullable ReceivedReport bestEligible(GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> replicas) {
+    private static @Nullable ReceivedReport bestEligible(
+            GroupSnapshot snapshot, Phase.Sealing sealing, List<ReceivedReport> replicas) {
         List<ReceivedReport> eligible = preferredTo(snapshot, sealing, null, replicas);
         return eligible.isEmpty() ? null : CandidateRanking.best(snapshot, eligible);
     }
 
     /** The eligible replicas that are preferred to the other member; all eligible ones if that is null. */
     private static List<ReceivedReport> preferredTo(
-            GroupSnapshot snapshot, Phase.Sealing sealing, @Nullable ReceivedReport other, List<ReceivedReport> replicas) {
+            GroupSnapshot snapshot,
+            Phase.Sealing sealing,
+            @Nullable ReceivedReport other,
+            List<ReceivedReport> replicas) {
         return replicas.stream()
                 .filter(replica -> (other == null || CandidateRanking.isPreferredTo(snapshot, replica, other))
                         && CandidateFilter.isEligible(snapshot, replica, sealing))

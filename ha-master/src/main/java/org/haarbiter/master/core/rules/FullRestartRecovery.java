@@ -33,8 +33,7 @@ final class FullRestartRecovery {
                 || sealing.acceptDataLoss()
                 || oldPrimary == null
                 || oldPrimary.report().historyComplete()
-                || sealed.stream()
-                        .anyMatch(replica -> supersedes(snapshot, replica, oldPrimary))) {
+                || sealed.stream().anyMatch(replica -> supersedes(snapshot, replica, oldPrimary))) {
             return null;
         }
         boolean allSealed = sealed.size() == group.replicas().size();
@@ -266,7 +265,8 @@ final class FullRestartRecovery {
         return isElectable(snapshot, replica)
                 && keptRunning(snapshot, replica)
                 && (oldPrimary.report().eligibility().lostMillis() != 0
-                        || CandidateFilter.excludedOnlyByPolicy(snapshot, List.of(replica)).isEmpty());
+                        || CandidateFilter.excludedOnlyByPolicy(snapshot, List.of(replica))
+                                .isEmpty());
     }
 
     /** Ignores the promotion policy, which must not cause newer data to be overwritten. */

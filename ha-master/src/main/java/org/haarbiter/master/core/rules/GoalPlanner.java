@@ -170,10 +170,21 @@ public final class GoalPlanner {
             return fencedGoal(term, group, "it is out of sync until it is verified to have no errant transactions");
         }
         Phase.CatchUp catchUp = group.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
-        Member catchUpSource = catchUp == null ? null : FailoverCatchUp.source(group, catchUp, lastReport, reports, timeouts);
+        Member catchUpSource =
+                catchUp == null ? null : FailoverCatchUp.source(group, catchUp, lastReport, reports, timeouts);
         if (catchUp != null && catchUpSource != null) {
-            return new Goal(term, group.epoch(), TargetRole.REPLICA, catchUpSource.address(), catchUp.position(), 0, 0, false, null,
-                    PeerList.NONE, "it is catching up from " + catchUp.donor());
+            return new Goal(
+                    term,
+                    group.epoch(),
+                    TargetRole.REPLICA,
+                    catchUpSource.address(),
+                    catchUp.position(),
+                    0,
+                    0,
+                    false,
+                    null,
+                    PeerList.NONE,
+                    "it is catching up from " + catchUp.donor());
         }
         return group.phase() instanceof Phase.Sealing || waitsForPromotion(group, lastReport, primary)
                 ? new Goal(
@@ -203,7 +214,9 @@ public final class GoalPlanner {
                         0,
                         // Send acks as long as the log requires them.
                         group.durability() == Durability.LOSSLESS || group.requiredAcks() > 0,
-                        primary != null && primary.report().writableEpoch() == group.epoch() ? knownPosition(group, primary) : null,
+                        primary != null && primary.report().writableEpoch() == group.epoch()
+                                ? knownPosition(group, primary)
+                                : null,
                         PeerList.NONE,
                         "replica of " + source(group, member).name());
     }
@@ -384,7 +397,8 @@ public final class GoalPlanner {
     public static List<Member> donorsFor(String member, Group group, Map<String, ReceivedReport> reports) {
         String version = versionOf(reports.get(member));
         return donors(group, reports).stream()
-                .filter(donor -> ServerVersion.canRebuild(group.positionKind(), version, versionOf(reports.get(donor.name()))))
+                .filter(donor ->
+                        ServerVersion.canRebuild(group.positionKind(), version, versionOf(reports.get(donor.name()))))
                 .toList();
     }
 

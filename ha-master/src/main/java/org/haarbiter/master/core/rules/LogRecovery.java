@@ -28,7 +28,9 @@ public final class LogRecovery {
     /** True if an agent of the adopted group reports a decision or a primary that is missing from the log. */
     public static boolean isOutdated(GroupSnapshot snapshot) {
         Group group = snapshot.group();
-        return group != null && (!snapshot.epochs().unknownTo(group).isEmpty() || snapshot.epochs().hasUnmanagedWriter(group));
+        return group != null
+                && (!snapshot.epochs().unknownTo(group).isEmpty()
+                        || snapshot.epochs().hasUnmanagedWriter(group));
     }
 
     /** {@link Rule#LOG_OUTDATED}. */

@@ -18,9 +18,11 @@ public final class ObservationRule {
 
     static Verdict check(GroupSnapshot snapshot) {
         ObservedPrimary primary = snapshot.observedPrimary();
-        // A primary must have been healthy since the last record, and for long enough that flapping cannot flood the log.
+        // A primary must have been healthy since the last record, and for long enough that flapping cannot flood the
+        // log.
         boolean recorded = primary.healthyNanos()
-                < primary.failureRecordedNanos() + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+                < primary.failureRecordedNanos()
+                        + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
         String failure = recorded ? null : failure(snapshot, primary.member());
         if (failure == null) {
             return new Block(OBSERVED, remedy(snapshot));
@@ -47,7 +49,8 @@ public final class ObservationRule {
             return null;
         }
         if (snapshot.isInState(ServerState.DEAD, member)) {
-            return "the process of " + member + " has exited: " + primary.report().detail();
+            return "the process of " + member + " has exited: "
+                    + primary.report().detail();
         }
         if (snapshot.isInState(ServerState.HUNG, member)) {
             return member + " is hung: " + primary.report().detail();

@@ -142,12 +142,13 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         }
         List<ReceivedReport> excluded = noCandidateReason == null ? List.of() : excludedByPolicy(snapshot);
         if (noCandidateReason != null) {
-            blockers.add(Problem.critical(
-                    ProblemCode.NO_ELIGIBLE_CANDIDATE,
-                    Problem.withPeriod("No replica could take over: " + noCandidateReason),
-                    excluded.isEmpty()
-                            ? "Make at least one replica eligible."
-                            : "Make at least one replica eligible, or change the site policy or the promotion priorities with 'hactl group set'."));
+            blockers.add(
+                    Problem.critical(
+                            ProblemCode.NO_ELIGIBLE_CANDIDATE,
+                            Problem.withPeriod("No replica could take over: " + noCandidateReason),
+                            excluded.isEmpty()
+                                    ? "Make at least one replica eligible."
+                                    : "Make at least one replica eligible, or change the site policy or the promotion priorities with 'hactl group set'."));
         }
         Remedy remedy = blockers.isEmpty()
                 ? Remedy.NONE
@@ -164,7 +165,8 @@ public record Readiness(List<String> candidates, int spareReplicas, List<Problem
         for (Member replica : snapshot.reachableReplicas()) {
             ReceivedReport lastReport = snapshot.reportOf(replica.name());
             if (lastReport != null
-                    && (snapshot.adopted().durability() != Durability.BOUNDED || snapshot.lagLimitViolation(lastReport) == null)) {
+                    && (snapshot.adopted().durability() != Durability.BOUNDED
+                            || snapshot.lagLimitViolation(lastReport) == null)) {
                 replicas.add(lastReport);
             }
         }

@@ -87,7 +87,12 @@ public record Remedy(String text, String command) {
         List<ReceivedReport> excluded = CandidateFilter.excludedOnlyByPolicy(snapshot, members);
         return excluded.isEmpty()
                 ? manualRecovery(snapshot)
-                : run("To override the promotion policy", "promote " + snapshot.name() + " " + CandidateRanking.best(snapshot, excluded).report().member());
+                : run(
+                        "To override the promotion policy",
+                        "promote " + snapshot.name() + " "
+                                + CandidateRanking.best(snapshot, excluded)
+                                        .report()
+                                        .member());
     }
 
     /** The remedy for a member whose agent reports a new address. */

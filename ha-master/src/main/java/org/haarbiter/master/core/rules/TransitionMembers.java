@@ -51,7 +51,11 @@ public final class TransitionMembers {
 
     /** The members of a transition that is in progress. */
     public static TransitionMembers of(GroupSnapshot snapshot, Transition transition) {
-        return new TransitionMembers(snapshot, transition.purpose(), transition.taskId(), transition.request().members());
+        return new TransitionMembers(
+                snapshot,
+                transition.purpose(),
+                transition.taskId(),
+                transition.request().members());
     }
 
     /** The names of the members, in a new set. */
@@ -112,7 +116,8 @@ public final class TransitionMembers {
                 return "the agent of " + member + " does not report";
             }
             if (!snapshot.isInState(ServerState.RUNNING, member)) {
-                return "the server of " + member + " is " + report(member).state().name().toLowerCase(Locale.ROOT);
+                return "the server of " + member + " is "
+                        + report(member).state().name().toLowerCase(Locale.ROOT);
             }
         }
         return null;
@@ -142,8 +147,11 @@ public final class TransitionMembers {
             if (group != null && group.member(member).status() != MembershipStatus.IN_SYNC) {
                 return member + " is out of sync";
             }
-            if (report(primary).writable() && !report.positionKind().streamed()
-                    && !(report.receiving() && report.applying() && report.hasSource(report(primary).address()))) {
+            if (report(primary).writable()
+                    && !report.positionKind().streamed()
+                    && !(report.receiving()
+                            && report.applying()
+                            && report.hasSource(report(primary).address()))) {
                 return member + " does not replicate from " + primary;
             }
         }
@@ -160,7 +168,8 @@ public final class TransitionMembers {
             return transition.originalPrimary();
         }
         String primary = primary();
-        SortedSet<String> others = matching(member -> !member.equals(primary) && report(member).electable());
+        SortedSet<String> others =
+                matching(member -> !member.equals(primary) && report(member).electable());
         return others.isEmpty() || !needing(Method.RESTART).contains(primary) ? primary : others.first();
     }
 

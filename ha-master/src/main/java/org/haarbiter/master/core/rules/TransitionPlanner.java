@@ -62,7 +62,8 @@ public final class TransitionPlanner {
         if (group == null ? AdoptionRule.isPaused(snapshot) : snapshot.pause() != null) {
             return blocked("the group is paused");
         }
-        if (group != null && !(group.phase() instanceof Phase.Steady && SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
+        if (group != null
+                && !(group.phase() instanceof Phase.Steady && SwitchoverInitiator.isPrimaryHealthy(snapshot, group))) {
             return waiting(transition.assignment().description());
         }
         String error = members.error();
@@ -71,7 +72,8 @@ public final class TransitionPlanner {
         }
         String down = members.notRunning();
         boolean restarting = transition.assignment().action() == Action.RESTART
-                && transition.assignment().members().stream().anyMatch(member -> snapshot.isFresh(member) && members.status(member) == null);
+                && transition.assignment().members().stream()
+                        .anyMatch(member -> snapshot.isFresh(member) && members.status(member) == null);
         if (down != null && !restarting) {
             return blocked(down);
         }
@@ -96,12 +98,16 @@ public final class TransitionPlanner {
         if (!replicasToRestart().isEmpty()) {
             return restartReplica(replicasToRestart().first());
         }
-        Verdict verdict = AdoptionRule.checkRequested(snapshot, transition.request().actor(), false);
-        if (verdict instanceof Verdict.Fire && !members.needing(Method.CONFIG_FILE).isEmpty()) {
+        Verdict verdict =
+                AdoptionRule.checkRequested(snapshot, transition.request().actor(), false);
+        if (verdict instanceof Verdict.Fire
+                && !members.needing(Method.CONFIG_FILE).isEmpty()) {
             // Before any failover is possible: a replaced primary must not restart writable.
             return installConfigFile();
         }
-        return verdict instanceof Verdict.Fire fire ? new NextStep(fire.entry(), fire.message(), false) : blocked(verdict.message());
+        return verdict instanceof Verdict.Fire fire
+                ? new NextStep(fire.entry(), fire.message(), false)
+                : blocked(verdict.message());
     }
 
     private NextStep completeAdoption(Group group) {
@@ -109,7 +115,9 @@ public final class TransitionPlanner {
         for (String member : restarts) {
             // The former primary, which is kept from rejoining: see TransitionRules.mustRestartFirst.
             if (group.member(member).status() == MembershipStatus.OUT_OF_SYNC) {
-                return members.report(member).sealedEpoch() == group.epoch() ? restart(member) : waiting("fencing " + member);
+                return members.report(member).sealedEpoch() == group.epoch()
+                        ? restart(member)
+                        : waiting("fencing " + member);
             }
         }
         if (!members.needing(Method.CONFIG_FILE).isEmpty()) {
@@ -135,12 +143,16 @@ public final class TransitionPlanner {
         if (acksSuspended()) {
             return setAcksSuspended(false);
         }
-        SortedSet<String> behind = members.matching(member -> !members.report(member).historyComplete());
+        SortedSet<String> behind =
+                members.matching(member -> !members.report(member).historyComplete());
         if (!behind.isEmpty()) {
             return waiting("waiting for " + behind.first() + " to catch up");
         }
         return complete("adopted; the primary is " + describe(group.primary())
-                + (primaryPending ? ", which still needs a restart (run 'hactl adopt " + group.name() + "' once clients can follow a switchover)" : ""));
+                + (primaryPending
+                        ? ", which still needs a restart (run 'hactl adopt " + group.name()
+                                + "' once clients can follow a switchover)"
+                        : ""));
     }
 
     /** A release, while the group is still managed. Only a managed group can switch over, so all restarts come first. */
@@ -168,7 +180,9 @@ public final class TransitionPlanner {
         }
         // Otherwise commits would hang as soon as the replicas have their original settings.
         NextStep suspension = suspendAcks(group);
-        return suspension != null ? suspension : advance(Stage.DETACHING, Assignment.plan("ending the lease of " + group.primary()), true);
+        return suspension != null
+                ? suspension
+                : advance(Stage.DETACHING, Assignment.plan("ending the lease of " + group.primary()), true);
     }
 
     /**
@@ -180,16 +194,25 @@ public final class TransitionPlanner {
         String primary = group.primary();
         if (snapshot.primaryExited() || snapshot.primaryRestarted()) {
             // The process that may have been writable without a lease is gone, and its successor starts fenced.
-            return advance(Stage.RUNNING, Assignment.plan("managed again, because the server of " + primary + " has exited"), false);
+            return advance(
+                    Stage.RUNNING,
+                    Assignment.plan("managed again, because the server of " + primary + " has exited"),
+                    false);
         }
         if (!snapshot.isFresh(primary)) {
-            return blocked("the agent of " + primary + " does not report, and may have stopped enforcing its lease, so no failover is possible");
+            return blocked("the agent of " + primary
+                    + " does not report, and may have stopped enforcing its lease, so no failover is possible");
         }
         MemberReport report = members.report(primary);
         return members.status(primary) != null && report.acceptedEpoch() == 0 && report.writable()
                 ? new NextStep(
-                        new TransitionEntries.GroupReleased(group.name(), group.epoch(), transition.request().actor(), snapshot.timestampMillis()),
-                        primary + " no longer needs a lease", false)
+                        new TransitionEntries.GroupReleased(
+                                group.name(),
+                                group.epoch(),
+                                transition.request().actor(),
+                                snapshot.timestampMillis()),
+                        primary + " no longer needs a lease",
+                        false)
                 : waiting(transition.assignment().description());
     }
 
@@ -206,15 +229,24 @@ public final class TransitionPlanner {
             return applyOnline();
         }
         Action last = transition.assignment().action();
-        SortedSet<String> pending = members.matching(member -> !members.changes(member).isEmpty());
+        SortedSet<String> pending =
+                members.matching(member -> !members.changes(member).isEmpty());
         if (!members.needing(Method.CONFIG_FILE).isEmpty() || (last != Action.CONFIGURE && last != Action.FINISH)) {
             return assign(Action.CONFIGURE, 0, members.names(), "removing the arbiter's configuration");
         }
         if (last != Action.FINISH) {
-            return assign(Action.FINISH, 0, members.matching(member -> !pending.contains(member)), "deleting the stored original settings");
+            return assign(
+                    Action.FINISH,
+                    0,
+                    members.matching(member -> !pending.contains(member)),
+                    "deleting the stored original settings");
         }
-        return complete("released" + (members.primary().isEmpty() ? "" : "; the primary is " + describe(members.primary()))
-                + (pending.isEmpty() ? "" : "; some settings of " + String.join(", ", pending) + " are restored only by the next restart"));
+        return complete(
+                "released" + (members.primary().isEmpty() ? "" : "; the primary is " + describe(members.primary()))
+                        + (pending.isEmpty()
+                                ? ""
+                                : "; some settings of " + String.join(", ", pending)
+                                        + " are restored only by the next restart"));
     }
 
     /** Why restoring the settings would leave the group without a writer, or could break its replication; null if neither. */
@@ -226,18 +258,22 @@ public final class TransitionPlanner {
             return "no member is writable, and the group is no longer managed (" + released.primary()
                     + " was the primary); enable writes on the server that has the newest data";
         }
-        SortedSet<String> receiving = members.matching(member -> members.report(member).receiving());
+        SortedSet<String> receiving =
+                members.matching(member -> members.report(member).receiving());
         if (receiving.isEmpty()
                 || members.needing(Method.ONLINE).isEmpty()
-                || !members.matching(member -> AdoptionRule.isRoot(members.report(member))).isEmpty()) {
+                || !members.matching(member -> AdoptionRule.isRoot(members.report(member)))
+                        .isEmpty()) {
             return null;
         }
-        return receiving.first() + " replicates from " + members.report(receiving.first()).source()
+        return receiving.first() + " replicates from "
+                + members.report(receiving.first()).source()
                 + ", whose agent does not report; start that agent, because both servers must be restored together";
     }
 
     private NextStep installConfigFile() {
-        return assign(Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the arbiter's configuration");
+        return assign(
+                Action.CONFIGURE, 0, members.needing(Method.CONFIG_FILE), "installing the arbiter's configuration");
     }
 
     private NextStep applyOnline() {
@@ -245,7 +281,11 @@ public final class TransitionPlanner {
             return blocked("the primary is ambiguous");
         }
         int stage = members.names().stream().mapToInt(this::firstStage).min().orElseThrow();
-        return assign(Action.APPLY_ONLINE, stage, members.matching(member -> firstStage(member) == stage), "applying online changes (stage " + stage + ")");
+        return assign(
+                Action.APPLY_ONLINE,
+                stage,
+                members.matching(member -> firstStage(member) == stage),
+                "applying online changes (stage " + stage + ")");
     }
 
     private int firstStage(String member) {
@@ -265,12 +305,15 @@ public final class TransitionPlanner {
     /** Restarts a replica once those restarted before it can serve reads again, and no commit would wait for it. */
     private NextStep restartReplica(String member) {
         for (String earlier : members.matching(name -> transition.restarted().contains(name))) {
-            if (!members.isDelayed(earlier) && members.report(earlier).lagMillis() > snapshot.timeouts().readMaxLagMillis()) {
+            if (!members.isDelayed(earlier)
+                    && members.report(earlier).lagMillis() > snapshot.timeouts().readMaxLagMillis()) {
                 return waiting("waiting for " + earlier + " to catch up");
             }
         }
         Group group = snapshot.group();
-        if (group != null && group.replicas().size() > 1 && GoalPlanner.caughtUpReplicasWithout(snapshot, member) < group.desiredAcks()) {
+        if (group != null
+                && group.replicas().size() > 1
+                && GoalPlanner.caughtUpReplicasWithout(snapshot, member) < group.desiredAcks()) {
             return waiting("waiting for the replicas other than " + member + " to catch up");
         }
         return restart(member);
@@ -285,8 +328,14 @@ public final class TransitionPlanner {
         NextStep suspension = group != null && group.members().size() == 2 ? suspendAcks(group) : null;
         return suspension != null
                 ? suspension
-                : advance(Stage.RUNNING,
-                        new Assignment(Action.RESTART, 0, members.report(member).instance(), new TreeSet<>(Set.of(member)), "restarting " + member),
+                : advance(
+                        Stage.RUNNING,
+                        new Assignment(
+                                Action.RESTART,
+                                0,
+                                members.report(member).instance(),
+                                new TreeSet<>(Set.of(member)),
+                                "restarting " + member),
                         acksSuspended());
     }
 
@@ -294,7 +343,8 @@ public final class TransitionPlanner {
         if (transition.switchovers() >= MAX_SWITCHOVERS) {
             return acksSuspended()
                     ? setAcksSuspended(false)
-                    : blocked(MAX_SWITCHOVERS + " switchovers were attempted (hactl log " + group.name() + " shows why they were aborted)");
+                    : blocked(MAX_SWITCHOVERS + " switchovers were attempted (hactl log " + group.name()
+                            + " shows why they were aborted)");
         }
         if (snapshot.timestamps().abortedNanos() > snapshot.nowNanos() - SWITCHOVER_RETRY_NANOS) {
             return waiting("the switchover was aborted, and will be retried");
@@ -311,8 +361,13 @@ public final class TransitionPlanner {
             }
         }
         // The old primary will be the only replica, and is restarted next.
-        NextStep suspension = group.members().size() == 2 && members.needing(Method.RESTART).contains(group.primary()) ? suspendAcks(group) : null;
-        return suspension != null ? suspension : new NextStep(started, "switching over to " + started.candidate(), false);
+        NextStep suspension =
+                group.members().size() == 2 && members.needing(Method.RESTART).contains(group.primary())
+                        ? suspendAcks(group)
+                        : null;
+        return suspension != null
+                ? suspension
+                : new NextStep(started, "switching over to " + started.candidate(), false);
     }
 
     /** The next step towards commits that wait for no replica; null once that is so. */
@@ -320,15 +375,22 @@ public final class TransitionPlanner {
         if (group.desiredAcks() > 0) {
             return setAcksSuspended(true);
         }
-        return group.requiredAcks() > 0 || members.report(group.primary()).requiredAcks() > 0 ? waiting(transition.assignment().description()) : null;
+        return group.requiredAcks() > 0 || members.report(group.primary()).requiredAcks() > 0
+                ? waiting(transition.assignment().description())
+                : null;
     }
 
     private NextStep setAcksSuspended(boolean suspended) {
-        return advance(Stage.RUNNING, Assignment.plan(suspended ? "writes no longer depend on a replica" : "writes depend on a replica again"), suspended);
+        return advance(
+                Stage.RUNNING,
+                Assignment.plan(
+                        suspended ? "writes no longer depend on a replica" : "writes depend on a replica again"),
+                suspended);
     }
 
     private boolean acksSuspended() {
-        return snapshot.group() != null && snapshot.adopted().maintenance().overrides().acksSuspended();
+        return snapshot.group() != null
+                && snapshot.adopted().maintenance().overrides().acksSuspended();
     }
 
     /** Assigns a task, unless the members have just done the same one without effect. */
@@ -336,10 +398,16 @@ public final class TransitionPlanner {
         Assignment last = transition.assignment();
         if (last.action() == action && last.stage() == stage && last.members().containsAll(targets)) {
             Method method = action == Action.APPLY_ONLINE ? Method.ONLINE : Method.CONFIG_FILE;
-            String member = members.needing(method).stream().filter(name -> targets.contains(name)).findFirst().orElseThrow();
+            String member = members.needing(method).stream()
+                    .filter(name -> targets.contains(name))
+                    .findFirst()
+                    .orElseThrow();
             return blocked(member + " still needs " + pendingSettings(member, method));
         }
-        return advance(Stage.RUNNING, new Assignment(action, stage, "", targets, description + " on " + String.join(", ", targets)), acksSuspended());
+        return advance(
+                Stage.RUNNING,
+                new Assignment(action, stage, "", targets, description + " on " + String.join(", ", targets)),
+                acksSuspended());
     }
 
     private String pendingSettings(String member, Method method) {
@@ -360,8 +428,16 @@ public final class TransitionPlanner {
     private NextStep advance(Stage stage, Assignment assignment, boolean acksSuspended) {
         long epoch = snapshot.group() == null ? 0 : snapshot.adopted().epoch();
         return new NextStep(
-                new TransitionEntries.TransitionAdvanced(snapshot.name(), epoch, transition.taskId(), stage, assignment, acksSuspended, snapshot.timestampMillis()),
-                assignment.description(), false);
+                new TransitionEntries.TransitionAdvanced(
+                        snapshot.name(),
+                        epoch,
+                        transition.taskId(),
+                        stage,
+                        assignment,
+                        acksSuspended,
+                        snapshot.timestampMillis()),
+                assignment.description(),
+                false);
     }
 
     private static NextStep waiting(String message) {

@@ -26,7 +26,9 @@ public final class TransitionRules {
 
     /** {@link Rule#RELEASE}. */
     static Verdict checkDetaching(GroupSnapshot snapshot) {
-        return isDetaching(snapshot.state(), snapshot.name()) ? step(snapshot, true) : new Verdict.Skip("the primary's lease is not being ended");
+        return isDetaching(snapshot.state(), snapshot.name())
+                ? step(snapshot, true)
+                : new Verdict.Skip("the primary's lease is not being ended");
     }
 
     /** {@link Rule#CHANGE_SERVERS}, and {@link Rule#ADOPT} during a transition. */
@@ -64,7 +66,8 @@ public final class TransitionRules {
     static boolean wasAdoptedSince(GroupSnapshot snapshot) {
         GroupTombstone tombstone = snapshot.tombstone();
         return AdoptionRule.isAlreadyManaged(snapshot)
-                && EpochReports.newest(snapshot.epochs().stamps()).epoch() > (tombstone == null ? 0 : tombstone.epoch());
+                && EpochReports.newest(snapshot.epochs().stamps()).epoch()
+                        > (tombstone == null ? 0 : tombstone.epoch());
     }
 
     /**
@@ -91,7 +94,9 @@ public final class TransitionRules {
         ReceivedReport report = snapshot.reportOf(candidate);
         return transition != null
                 && transition.purpose() == Purpose.RELEASE
-                && (transition.restarted().contains(candidate) || (report != null && !report.report().eligibility().blockers().isEmpty()));
+                && (transition.restarted().contains(candidate)
+                        || (report != null
+                                && !report.report().eligibility().blockers().isEmpty()));
     }
 
     /**
@@ -99,7 +104,12 @@ public final class TransitionRules {
      *
      * @param preview the purpose whose plan an operator wants to see; null for none
      */
-    public static Goal adjust(Goal goal, ClusterState state, MemberReport member, Map<String, ReceivedReport> reports, @Nullable Purpose preview) {
+    public static Goal adjust(
+            Goal goal,
+            ClusterState state,
+            MemberReport member,
+            Map<String, ReceivedReport> reports,
+            @Nullable Purpose preview) {
         Transition transition = state.transitions().get(member.group());
         PreparationTask task = preview == null ? null : PreparationTask.plan(0, preview);
         if (transition == null) {
@@ -116,11 +126,17 @@ public final class TransitionRules {
                     : goal.withTask(task);
         }
         if (transition.stage() == Transition.Stage.DETACHING) {
-            // A fenced primary keeps its role until it is writable again. The replicas keep theirs, and can still grant a peer lease.
-            return goal.role() == TargetRole.PRIMARY && member.writable() ? Goal.ofRelease(goal.term(), goal.epoch(), task) : goal;
+            // A fenced primary keeps its role until it is writable again. The replicas keep theirs, and can still grant
+            // a peer lease.
+            return goal.role() == TargetRole.PRIMARY && member.writable()
+                    ? Goal.ofRelease(goal.term(), goal.epoch(), task)
+                    : goal;
         }
         ReceivedReport primary = reports.get(group.primary());
-        if (transition.isRunning(Purpose.RELEASE) && group.phase() instanceof Phase.Draining && goal.role() == TargetRole.REPLICA && primary != null) {
+        if (transition.isRunning(Purpose.RELEASE)
+                && group.phase() instanceof Phase.Draining
+                && goal.role() == TargetRole.REPLICA
+                && primary != null) {
             // The switchover may wait for this replica too, so its agent must report each new position at once.
             return goal.withTargetPosition(primary.report().received()).withTask(task);
         }

@@ -41,7 +41,8 @@ public record ClusterState(
         SortedMap<String, GroupTombstone> tombstones,
         long dnsIndex,
         List<AuditEvent> recentEvents,
-        Enrollments enrollments, SortedMap<String, Transition> transitions) {
+        Enrollments enrollments,
+        SortedMap<String, Transition> transitions) {
 
     /** The number of audit events kept in the state, so that a master restored from a snapshot has them. */
     public static final int MAX_RECENT_EVENTS = 2_000;
@@ -72,7 +73,8 @@ public record ClusterState(
                 new TreeMap<>(),
                 0,
                 List.of(),
-                Enrollments.NONE, new TreeMap<>());
+                Enrollments.NONE,
+                new TreeMap<>());
     }
 
     /** The group, or null. */
@@ -147,7 +149,8 @@ public record ClusterState(
                 tombstones,
                 sameDns ? dnsIndex : nextDnsIndex(event),
                 eventsWith(event),
-                enrollments, trackSwitchover(before, group, event));
+                enrollments,
+                trackSwitchover(before, group, event));
     }
 
     private long nextDnsIndex(AuditEvent event) {
@@ -177,7 +180,8 @@ public record ClusterState(
                 tombstones,
                 nextDnsIndex(event),
                 eventsWith(event),
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     ClusterState withRecords(StaticRecords newRecords, AuditEvent event) {
@@ -198,7 +202,8 @@ public record ClusterState(
                 tombstones,
                 nextDnsIndex(event),
                 eventsWith(event),
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     /** The state with these endpoint groups replacing those of the same names. */
@@ -243,15 +248,28 @@ public record ClusterState(
     private ClusterState withEndpoints(
             SortedMap<String, EndpointGroup> changed, SortedMap<String, Long> removed, long index, AuditEvent event) {
         return new ClusterState(
-                groups, registered, fleetPause, sites, records, changed, removed, tombstones, index, eventsWith(event),
-                enrollments, transitions);
+                groups,
+                registered,
+                fleetPause,
+                sites,
+                records,
+                changed,
+                removed,
+                tombstones,
+                index,
+                eventsWith(event),
+                enrollments,
+                transitions);
     }
 
     /** The state with this group adopted, and any registration or tombstone of its name removed. */
     ClusterState withAdopted(Group group, AuditEvent event) {
         SortedMap<String, GroupTombstone> newTombstones = persistent(tombstones).minus(group.name());
         return dropRegistration(group.name())
-                .withTransition(group.name(), Transition.afterAdoption(transitions.get(group.name()), group, groups.containsKey(group.name()), event))
+                .withTransition(
+                        group.name(),
+                        Transition.afterAdoption(
+                                transitions.get(group.name()), group, groups.containsKey(group.name()), event))
                 .withTombstones(groups, newTombstones, sites, dnsIndex, recentEvents)
                 .with(group, event);
     }
@@ -266,7 +284,9 @@ public record ClusterState(
                         group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), false, "", null));
         // A released group keeps its transition, which prevents an automatic adoption.
         ClusterState base = groups.containsKey(group.name()) ? withTransition(group.name(), null) : this;
-        return base.withTombstones(remaining, newTombstones,
+        return base.withTombstones(
+                remaining,
+                newTombstones,
                 Evacuation.withoutGroup(sites, group.name()),
                 nextDnsIndex(event),
                 eventsWith(event));
@@ -280,18 +300,25 @@ public record ClusterState(
         GroupTombstone before = tombstones.get(name);
         GroupTombstone tombstone = new GroupTombstone(
                 Math.max(epoch + 1, before == null ? 0 : before.epoch()), new TreeSet<>(), true, cluster, null);
-        return withTransition(name, null).withTombstones(persistent(groups).minus(name),
-                persistent(tombstones).plus(name, tombstone),
-                Evacuation.withoutGroup(sites, name),
-                nextDnsIndex(event),
-                eventsWith(event));
+        return withTransition(name, null)
+                .withTombstones(
+                        persistent(groups).minus(name),
+                        persistent(tombstones).plus(name, tombstone),
+                        Evacuation.withoutGroup(sites, name),
+                        nextDnsIndex(event),
+                        eventsWith(event));
     }
 
     /** The state in which the group is no longer managed. Its DNS records are left unchanged. */
     ClusterState withReleased(Group group, AuditEvent event) {
-        GroupTombstone tombstone = new GroupTombstone(group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), true, "", group);
-        return withTombstones(persistent(groups).minus(group.name()), persistent(tombstones).plus(group.name(), tombstone),
-                Evacuation.withoutGroup(sites, group.name()), nextDnsIndex(event), eventsWith(event));
+        GroupTombstone tombstone = new GroupTombstone(
+                group.epoch() + 1, new TreeSet<>(group.dns().classes().keySet()), true, "", group);
+        return withTombstones(
+                persistent(groups).minus(group.name()),
+                persistent(tombstones).plus(group.name(), tombstone),
+                Evacuation.withoutGroup(sites, group.name()),
+                nextDnsIndex(event),
+                eventsWith(event));
     }
 
     /** The last state of a released group whose names are still served; null if there is none. */
@@ -307,14 +334,31 @@ public record ClusterState(
     }
 
     ClusterState withTransition(String name, @Nullable Transition transition) {
-        return new ClusterState(groups, registered, fleetPause, sites, records, endpoints, removedEndpoints, tombstones, dnsIndex, recentEvents, enrollments,
-                transition == null ? persistent(transitions).minus(name) : persistent(transitions).plus(name, transition));
+        return new ClusterState(
+                groups,
+                registered,
+                fleetPause,
+                sites,
+                records,
+                endpoints,
+                removedEndpoints,
+                tombstones,
+                dnsIndex,
+                recentEvents,
+                enrollments,
+                transition == null
+                        ? persistent(transitions).minus(name)
+                        : persistent(transitions).plus(name, transition));
     }
 
     private SortedMap<String, Transition> trackSwitchover(@Nullable Group before, Group group, AuditEvent event) {
         Transition transition = runningTransition(group.name());
-        return transition != null && before != null && before.phase() instanceof Phase.Steady && group.phase() instanceof Phase.Preparing preparing
-                ? persistent(transitions).plus(group.name(), transition.afterSwitchoverStarted(preparing.candidate(), event.index()))
+        return transition != null
+                        && before != null
+                        && before.phase() instanceof Phase.Steady
+                        && group.phase() instanceof Phase.Preparing preparing
+                ? persistent(transitions)
+                        .plus(group.name(), transition.afterSwitchoverStarted(preparing.candidate(), event.index()))
                 : transitions;
     }
 
@@ -329,7 +373,8 @@ public record ClusterState(
         TreeMap<String, GroupTombstone> newTombstones = new TreeMap<>(tombstones);
         names.forEach(name -> newTombstones.computeIfPresent(
                 name,
-                (n, previous) -> new GroupTombstone(previous.epoch(), new TreeSet<>(), true, previous.ownerCluster(), null)));
+                (n, previous) ->
+                        new GroupTombstone(previous.epoch(), new TreeSet<>(), true, previous.ownerCluster(), null)));
         return withTombstones(groups, newTombstones, sites, nextDnsIndex(event), eventsWith(event));
     }
 
@@ -350,7 +395,8 @@ public record ClusterState(
                 newTombstones,
                 index,
                 newEvents,
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     /** The deleted group whose traffic class of this name may still have DNS records; null if there is none. */
@@ -375,7 +421,8 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     ClusterState withoutRegistered(String group, AuditEvent event) {
@@ -395,7 +442,8 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 recentEvents,
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     ClusterState withFleetPause(@Nullable Pause pause, AuditEvent event) {
@@ -410,7 +458,8 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     /** A site's pause and evacuation state; {@link SiteState#DEFAULT} if it has neither. */
@@ -436,7 +485,8 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     ClusterState withEvent(AuditEvent event) {
@@ -451,7 +501,8 @@ public record ClusterState(
                 tombstones,
                 dnsIndex,
                 eventsWith(event),
-                enrollments, transitions);
+                enrollments,
+                transitions);
     }
 
     /** The roster is part of the embedded DNS server's zone, which lists the masters as name servers. */
@@ -467,7 +518,8 @@ public record ClusterState(
                 tombstones,
                 changed.roster().equals(enrollments.roster()) ? dnsIndex : nextDnsIndex(event),
                 eventsWith(event),
-                changed, transitions);
+                changed,
+                transitions);
     }
 
     private List<AuditEvent> eventsWith(AuditEvent event) {

@@ -41,7 +41,8 @@ public final class DnsNameConflicts {
     public static @Nullable String forGroup(ClusterState state, String name) {
         String match = findIgnoringCase(state.groups(), name, "", any -> true);
         if (match == null) {
-            match = findIgnoringCase(state.tombstones(), name, "", tombstone -> !tombstone.dnsRemoved() || tombstone.released() != null);
+            match = findIgnoringCase(
+                    state.tombstones(), name, "", tombstone -> !tombstone.dnsRemoved() || tombstone.released() != null);
         }
         return match == null
                 ? withEndpointGroup(state, name.toLowerCase(Locale.ROOT))

@@ -21,7 +21,8 @@ public final class EnrollmentEntries {
     public record TokenCreated(Enrollments.Token token, String reason, long timestampMillis) implements AtAnyEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
-            TreeMap<String, Enrollments.Token> tokens = new TreeMap<>(state.enrollments().tokens());
+            TreeMap<String, Enrollments.Token> tokens =
+                    new TreeMap<>(state.enrollments().tokens());
             tokens.values().removeIf(each -> each.expiresAtMillis() <= timestampMillis);
             if (tokens.putIfAbsent(token.id(), token) != null) {
                 return state;
@@ -31,7 +32,13 @@ public final class EnrollmentEntries {
                     + Instant.ofEpochSecond(token.expiresAtMillis() / 1_000) + ": " + reason;
             return state.withEnrollments(
                     state.enrollments().withTokens(tokens),
-                    event(index, this, 0, "token-created", token.actor(), text,
+                    event(
+                            index,
+                            this,
+                            0,
+                            "token-created",
+                            token.actor(),
+                            text,
                             details("token", token.id(), "hosts", String.join(", ", token.hosts()))));
         }
     }
@@ -61,14 +68,21 @@ public final class EnrollmentEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Enrollments before = state.enrollments();
-            if (before.conflict(holder) != null || (!token.isEmpty() && !before.tokens().containsKey(token))) {
+            if (before.conflict(holder) != null
+                    || (!token.isEmpty() && !before.tokens().containsKey(token))) {
                 return state;
             }
             String text = holder.label() + " at " + String.join(", ", holder.hosts()) + " has a certificate until "
                     + Instant.ofEpochMilli(holder.expiresAtMillis());
             return state.withEnrollments(
                     before.withHolder(holder),
-                    event(index, this, 0, "certificate-issued", token.isEmpty() ? "arbiter" : "token " + token, text,
+                    event(
+                            index,
+                            this,
+                            0,
+                            "certificate-issued",
+                            token.isEmpty() ? "arbiter" : "token " + token,
+                            text,
                             details("key", holder.keyId(), "source", source)));
         }
     }

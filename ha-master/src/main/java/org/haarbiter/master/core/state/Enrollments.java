@@ -125,7 +125,8 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
         }
         MasterAddresses addresses = candidate.addresses();
         for (Holder other : holders.values()) {
-            boolean sameName = other.name().equals(candidate.name()) && other.group().equals(candidate.group());
+            boolean sameName =
+                    other.name().equals(candidate.name()) && other.group().equals(candidate.group());
             boolean sameKey = other.keyId().equals(candidate.keyId());
             if (sameKey && !sameName) {
                 return "this key belongs to " + other.label() + "; join under that name, or delete the TLS directory";
@@ -136,7 +137,8 @@ public record Enrollments(SortedMap<String, Token> tokens, SortedMap<String, Hol
             if ((sameName || sameAddress) && !sameKey && !isRevoked(other)) {
                 return other.label() + " has already joined with " + (sameName ? "another key" : "this address")
                         + "; to replace it, first run 'hactl certificate revoke "
-                        + (other.group().isEmpty() ? "--master" : other.group()) + " " + other.name() + " --reason ...'";
+                        + (other.group().isEmpty() ? "--master" : other.group()) + " " + other.name()
+                        + " --reason ...'";
             }
         }
         long others = holdersOf(candidate.group()).stream()

@@ -217,7 +217,8 @@ public final class FleetEntries {
      * @param evidence each member's last report
      */
     @LogEntry.Kind(FailoverSkipped.KIND)
-    public record FailoverSkipped(String group, String actor, String message, SortedMap<String, String> evidence, long timestampMillis)
+    public record FailoverSkipped(
+            String group, String actor, String message, SortedMap<String, String> evidence, long timestampMillis)
             implements AtAnyEpoch {
         /** The kind of the entry and of its audit event. */
         public static final String KIND = "failover-skipped";

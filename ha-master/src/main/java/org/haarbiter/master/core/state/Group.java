@@ -184,7 +184,8 @@ public record Group(
 
     /** The site to which the {@link SitePolicy} refers. A candidate that never became writable does not change it. */
     public String homeSite() {
-        return members.getOrDefault(history.writerHistory().lastWritable(), primaryMember()).site();
+        return members.getOrDefault(history.writerHistory().lastWritable(), primaryMember())
+                .site();
     }
 
     /** A member that is known to exist; throws {@link IllegalArgumentException} otherwise. */
@@ -307,7 +308,9 @@ public record Group(
     public SortedSet<String> desiredPeers() {
         TreeSet<String> peers = new TreeSet<>();
         for (Member replica : replicas()) {
-            if (replica.electable() && !policy.promotion().forbids(replica.name()) && !maintenance.downtimes().containsKey(replica.name())) {
+            if (replica.electable()
+                    && !policy.promotion().forbids(replica.name())
+                    && !maintenance.downtimes().containsKey(replica.name())) {
                 peers.add(replica.name());
             }
         }

@@ -17,7 +17,12 @@ import org.jspecify.annotations.Nullable;
  * @param released the last state of a group that an operator has released; otherwise null. Its DNS records and Sentinel
  *     responses stay as they were, and are neither updated nor removed
  */
-public record GroupTombstone(long epoch, SortedSet<String> classes, boolean dnsRemoved, String ownerCluster, @Nullable Group released) {
+public record GroupTombstone(
+        long epoch,
+        SortedSet<String> classes,
+        boolean dnsRemoved,
+        String ownerCluster,
+        @Nullable Group released) {
     /** Copies the names. */
     public GroupTombstone {
         classes = Collections.unmodifiableSortedSet(new TreeSet<>(classes));

@@ -31,7 +31,12 @@ public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
 
     /** An entry that applies at any epoch: an operator's command, or a decision about many groups or none. */
     sealed interface AtAnyEpoch extends LogEntry
-            permits MemberEntries.AtAnyEpoch, SwitchEntries.AtAnyEpoch, DnsEntries.AtAnyEpoch, EnrollmentEntries.AtAnyEpoch, FleetEntries.AtAnyEpoch, TransitionEntries.AtAnyEpoch {
+            permits MemberEntries.AtAnyEpoch,
+                    SwitchEntries.AtAnyEpoch,
+                    DnsEntries.AtAnyEpoch,
+                    EnrollmentEntries.AtAnyEpoch,
+                    FleetEntries.AtAnyEpoch,
+                    TransitionEntries.AtAnyEpoch {
         @Override
         default String group() {
             return "";

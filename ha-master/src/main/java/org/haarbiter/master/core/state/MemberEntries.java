@@ -74,7 +74,10 @@ public final class MemberEntries {
             return new Group.Maintenance(
                     before.pause(),
                     downtimes,
-                    before.overrides().withFenced(initial.primary(), null).withSwitchover(null).withAcksSuspended(false));
+                    before.overrides()
+                            .withFenced(initial.primary(), null)
+                            .withSwitchover(null)
+                            .withAcksSuspended(false));
         }
 
         @Override
@@ -214,7 +217,8 @@ public final class MemberEntries {
             }
             Group released = state.releasedGroup(group);
             if (released != null) {
-                return state.withoutGroup(released, event(index, this, 0, "group-deleted", actor, reason, new TreeMap<>()));
+                return state.withoutGroup(
+                        released, event(index, this, 0, "group-deleted", actor, reason, new TreeMap<>()));
             }
             return state.registeredGroup(group) == null
                     ? state

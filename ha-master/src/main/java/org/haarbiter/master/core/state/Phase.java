@@ -56,7 +56,11 @@ public sealed interface Phase {
      * @param acceptDataLoss an operator has accepted that acknowledged writes may be lost
      * @param catchUp the catch-up of preferred replicas; null unless one has started
      */
-    record Sealing(Trigger trigger, @Nullable String target, boolean acceptDataLoss, @Nullable CatchUp catchUp) implements Phase {
+    record Sealing(
+            Trigger trigger,
+            @Nullable String target,
+            boolean acceptDataLoss,
+            @Nullable CatchUp catchUp) implements Phase {
         @Override
         public Kind kind() {
             return Kind.SEALING;

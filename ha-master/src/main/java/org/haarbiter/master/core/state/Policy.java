@@ -47,7 +47,14 @@ public record Policy(
             long maxLagTransactions,
             NoSyncReplicaPolicy onNoSyncReplica,
             int priority) {
-        this(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, DrillPolicy.NONE, PromotionPolicy.DEFAULT);
+        this(
+                durability,
+                maxLagMillis,
+                maxLagTransactions,
+                onNoSyncReplica,
+                priority,
+                DrillPolicy.NONE,
+                PromotionPolicy.DEFAULT);
     }
 
     /** The reason why these values are not a valid policy; null if they are valid. */
@@ -81,7 +88,8 @@ public record Policy(
 
     /** A copy of this policy with another promotion policy. */
     public Policy withPromotion(PromotionPolicy newPromotion) {
-        return new Policy(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, newPromotion);
+        return new Policy(
+                durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, newPromotion);
     }
 
     /** The durability with its limits, as text for operators. */

@@ -39,7 +39,9 @@ public record PromotionPolicy(SitePolicy sitePolicy, long catchUpTimeoutMillis, 
     /** The values that differ from {@link #DEFAULT}, each preceded by a comma. */
     String describe() {
         return (sitePolicy == SitePolicy.ANY ? "" : ", site-policy " + sitePolicy.label())
-                + (catchUpTimeoutMillis == DEFAULT.catchUpTimeoutMillis ? "" : ", catch-up timeout " + catchUpTimeoutMillis + " ms")
+                + (catchUpTimeoutMillis == DEFAULT.catchUpTimeoutMillis
+                        ? ""
+                        : ", catch-up timeout " + catchUpTimeoutMillis + " ms")
                 + (priorities.isEmpty() ? "" : ", promotion priorities " + priorities);
     }
 }

@@ -306,7 +306,12 @@ public final class SwitchEntries {
      */
     @LogEntry.Kind("catch-up-started")
     public record CatchUpStarted(
-            String group, long epoch, Phase.CatchUp catchUp, @Nullable String target, String reason, long timestampMillis)
+            String group,
+            long epoch,
+            Phase.CatchUp catchUp,
+            @Nullable String target,
+            String reason,
+            long timestampMillis)
             implements AtEpoch {
 
         @Override
@@ -318,7 +323,14 @@ public final class SwitchEntries {
             boolean acceptDataLoss = sealing.acceptDataLoss() && Objects.equals(target, sealing.target());
             return state.with(
                     current.withPhase(new Phase.Sealing(sealing.trigger(), target, acceptDataLoss, catchUp)),
-                    event(index, this, epoch, "catch-up-started", "arbiter", reason, details("target_position", catchUp.position())));
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            "catch-up-started",
+                            "arbiter",
+                            reason,
+                            details("target_position", catchUp.position())));
         }
     }
 

@@ -18,7 +18,13 @@ import org.jspecify.annotations.Nullable;
  * @param switchovers the switchovers that were attempted since the request
  */
 public record Transition(
-        Request request, Stage stage, String originalPrimary, long taskId, Assignment assignment, SortedSet<String> restarted, int switchovers) {
+        Request request,
+        Stage stage,
+        String originalPrimary,
+        long taskId,
+        Assignment assignment,
+        SortedSet<String> restarted,
+        int switchovers) {
 
     /** Copies the names. */
     public Transition {
@@ -65,13 +71,20 @@ public record Transition(
     }
 
     /** The transition once a group is adopted, whether on request, automatically or to replace an outdated record. */
-    static Transition afterAdoption(@Nullable Transition before, Group group, boolean replacesOutdated, AuditEvent event) {
+    static Transition afterAdoption(
+            @Nullable Transition before, Group group, boolean replacesOutdated, AuditEvent event) {
         String original = before != null && replacesOutdated ? before.originalPrimary : group.primary();
         Assignment adopted = Assignment.plan("adopted with primary " + group.primary());
         return before != null && before.isRunning(Purpose.ADOPTION) && !replacesOutdated
                 ? new Transition(before.request, Stage.RUNNING, original, event.index(), adopted, before.restarted, 0)
-                : new Transition(new Request(Purpose.ADOPTION, false, new TreeSet<>(), event.actor()),
-                        Stage.DONE, original, event.index(), adopted, new TreeSet<>(), 0);
+                : new Transition(
+                        new Request(Purpose.ADOPTION, false, new TreeSet<>(), event.actor()),
+                        Stage.DONE,
+                        original,
+                        event.index(),
+                        adopted,
+                        new TreeSet<>(),
+                        0);
     }
 
     /** See {@link Request#purpose}. */
@@ -111,6 +124,13 @@ public record Transition(
 
     /** Counts a switchover, and asks for new plans: what a server needs depends on its role. */
     Transition afterSwitchoverStarted(String candidate, long index) {
-        return new Transition(request, stage, originalPrimary, index, Assignment.plan("switching over to " + candidate), restarted, switchovers + 1);
+        return new Transition(
+                request,
+                stage,
+                originalPrimary,
+                index,
+                Assignment.plan("switching over to " + candidate),
+                restarted,
+                switchovers + 1);
     }
 }

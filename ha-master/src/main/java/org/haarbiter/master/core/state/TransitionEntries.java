@@ -15,7 +15,8 @@ public final class TransitionEntries {
 
     /** An operator has started or resumed an adoption or a release. It replaces one that is in progress. */
     @LogEntry.Kind("transition-requested")
-    public record TransitionRequested(String group, Transition.Request request, String reason, long timestampMillis) implements AtAnyEpoch {
+    public record TransitionRequested(String group, Transition.Request request, String reason, long timestampMillis)
+            implements AtAnyEpoch {
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
@@ -23,10 +24,22 @@ public final class TransitionEntries {
             if (before != null && before.stage() == Transition.Stage.DETACHING) {
                 return state;
             }
-            Transition started = new Transition(request, Transition.Stage.RUNNING, before == null ? "" : before.originalPrimary(), index,
-                    Transition.Assignment.plan("reading the settings of the servers"), new TreeSet<>(), 0);
+            Transition started = new Transition(
+                    request,
+                    Transition.Stage.RUNNING,
+                    before == null ? "" : before.originalPrimary(),
+                    index,
+                    Transition.Assignment.plan("reading the settings of the servers"),
+                    new TreeSet<>(),
+                    0);
             return state.withTransition(group, started)
-                    .withEvent(event(index, this, epochOf(state, group), kind(started, "requested"), request.actor(), reason,
+                    .withEvent(event(
+                            index,
+                            this,
+                            epochOf(state, group),
+                            kind(started, "requested"),
+                            request.actor(),
+                            reason,
                             details("members", String.join(",", request.members()))));
         }
     }
@@ -39,22 +52,40 @@ public final class TransitionEntries {
      * @param acksSuspended see {@link OperatorOverrides#acksSuspended}
      */
     @LogEntry.Kind("transition-advanced")
-    public record TransitionAdvanced(String group, long epoch, long previousTaskId, Transition.Stage stage,
-            Transition.Assignment assignment, boolean acksSuspended, long timestampMillis) implements AtAnyEpoch {
+    public record TransitionAdvanced(
+            String group,
+            long epoch,
+            long previousTaskId,
+            Transition.Stage stage,
+            Transition.Assignment assignment,
+            boolean acksSuspended,
+            long timestampMillis)
+            implements AtAnyEpoch {
 
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Transition before = state.transitions().get(group);
             Group current = steadyGroup(state, group, epoch);
-            if (before == null || before.taskId() != previousTaskId || (current == null && state.group(group) != null)) {
+            if (before == null
+                    || before.taskId() != previousTaskId
+                    || (current == null && state.group(group) != null)) {
                 return state;
             }
             ClusterState next = state.withTransition(group, before.advance(stage, assignment, index));
-            AuditEvent event = event(index, this, epoch, kind(before, stage == Transition.Stage.DONE ? "completed" : "step"),
-                    before.request().actor(), assignment.description(), details());
+            AuditEvent event = event(
+                    index,
+                    this,
+                    epoch,
+                    kind(before, stage == Transition.Stage.DONE ? "completed" : "step"),
+                    before.request().actor(),
+                    assignment.description(),
+                    details());
             return current == null
                     ? next.withEvent(event)
-                    : next.with(current.withOverrides(current.maintenance().overrides().withAcksSuspended(acksSuspended)), event);
+                    : next.with(
+                            current.withOverrides(
+                                    current.maintenance().overrides().withAcksSuspended(acksSuspended)),
+                            event);
         }
     }
 
@@ -70,8 +101,18 @@ public final class TransitionEntries {
                 return state;
             }
             String text = "no longer managed; the primary is " + current.primary();
-            return state.withReleased(current, event(index, this, epoch, "group-released", actor, text, details("primary", current.primary())))
-                    .withTransition(group, before.advance(Transition.Stage.RUNNING, Transition.Assignment.plan(text), index));
+            return state.withReleased(
+                            current,
+                            event(
+                                    index,
+                                    this,
+                                    epoch,
+                                    "group-released",
+                                    actor,
+                                    text,
+                                    details("primary", current.primary())))
+                    .withTransition(
+                            group, before.advance(Transition.Stage.RUNNING, Transition.Assignment.plan(text), index));
         }
     }
 

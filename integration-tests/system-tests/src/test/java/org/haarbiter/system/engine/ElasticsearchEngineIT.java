@@ -136,7 +136,9 @@ class ElasticsearchEngineIT {
                         .isEqualTo(fencedIndices.findValues("aliases"));
                 // A drain that outlasts the lease overlaps the fence, and finds nothing left to do.
                 engine.drain(COMMAND_TIMEOUT);
-                assertThatThrownBy(() -> Objects.requireNonNull(engine.preparer()).plan(ServerChange.Purpose.RELEASE, COMMAND_TIMEOUT)).hasMessageContaining("fenced");
+                assertThatThrownBy(() -> Objects.requireNonNull(engine.preparer())
+                                .plan(ServerChange.Purpose.RELEASE, COMMAND_TIMEOUT))
+                        .hasMessageContaining("fenced");
                 // This would be rejected if the aliases had stayed writable.
                 engine.promote(new PromoteRequest(2, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);
@@ -155,7 +157,9 @@ class ElasticsearchEngineIT {
         assertThat(preparer.plan(ServerChange.Purpose.RELEASE, COMMAND_TIMEOUT)).isEmpty();
         assertThat(configuration(node).findValues("aliases")).isEqualTo(before.findValues("aliases"));
         // This node's file has 0 recoveries, so the agent's value must stay.
-        assertThat(configuration(node).toString()).doesNotContain("ha_arbiter").contains("node_initial_primaries_recoveries");
+        assertThat(configuration(node).toString())
+                .doesNotContain("ha_arbiter")
+                .contains("node_initial_primaries_recoveries");
     }
 
     /**

@@ -108,7 +108,9 @@ abstract class RedisContract extends EngineContract<RedisServer> {
                 tls,
                 new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2),
                 workDir.resolve("agent-of-" + server.name()),
-                tls != null, ServerCommands.NONE, SentinelAccess.DEFAULT);
+                tls != null,
+                ServerCommands.NONE,
+                SentinelAccess.DEFAULT);
     }
 
     @Test

@@ -584,7 +584,9 @@ class RedisEngineIT extends RedisContract {
         server.configSet("tls-replication", "yes");
         server.enableWritesManually();
         EngineNode<RedisServer> node = newNode(
-                server, new RedisEngine(settings(server, server.address(), TestAccount.AGENT.password(), server.socket(), null)));
+                server,
+                new RedisEngine(
+                        settings(server, server.address(), TestAccount.AGENT.password(), server.socket(), null)));
         nodes.add(node);
         node.awaitState(ServerState.RUNNING);
         node.engine.seal(EngineNode.TIMEOUT);

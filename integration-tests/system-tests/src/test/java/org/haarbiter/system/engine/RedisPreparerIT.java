@@ -84,12 +84,23 @@ class RedisPreparerIT {
 
     /** Each engine uses the same state directory, like an agent that has restarted. */
     private Engine engine(SentinelAccess access, @Nullable String configureCommand) {
-        Engine engine = new RedisEngine(new RedisSettings(address(1), null, null,
-                new Credentials(TestAccount.AGENT.user(), TestAccount.AGENT.password()), "agent.yaml",
-                new Credentials("other", "other-secret"), Map.of(), null, new ServerTimeouts(10_000, 10_000, 10_000, 2), workDir, false,
-                new ServerCommands(null, null, configureCommand), access));
+        Engine engine = new RedisEngine(new RedisSettings(
+                address(1),
+                null,
+                null,
+                new Credentials(TestAccount.AGENT.user(), TestAccount.AGENT.password()),
+                "agent.yaml",
+                new Credentials("other", "other-secret"),
+                Map.of(),
+                null,
+                new ServerTimeouts(10_000, 10_000, 10_000, 2),
+                workDir,
+                false,
+                new ServerCommands(null, null, configureCommand),
+                access));
         resources.add(engine);
-        Polling.await("the server runs", TIMEOUT).until(() -> engine.observe(TIMEOUT).state() == ServerState.RUNNING);
+        Polling.await("the server runs", TIMEOUT)
+                .until(() -> engine.observe(TIMEOUT).state() == ServerState.RUNNING);
         return engine;
     }
 
@@ -112,16 +123,37 @@ class RedisPreparerIT {
     @Test
     void releaseRestoresEverySetting() throws Exception {
         RedisServer server = startPrimary();
-        Map<String, String> unsafe = Map.of("replica-read-only", "no", "replica-serve-stale-data", "no", "replica-ignore-maxmemory", "no",
-                "replica-ignore-disk-write-errors", "yes", "repl-backlog-ttl", "60", "repl-backlog-size", "1mb",
-                "repl-ping-replica-period", "3", "min-replicas-max-lag", "0", "min-replicas-to-write", "5");
+        Map<String, String> unsafe = Map.of(
+                "replica-read-only",
+                "no",
+                "replica-serve-stale-data",
+                "no",
+                "replica-ignore-maxmemory",
+                "no",
+                "replica-ignore-disk-write-errors",
+                "yes",
+                "repl-backlog-ttl",
+                "60",
+                "repl-backlog-size",
+                "1mb",
+                "repl-ping-replica-period",
+                "3",
+                "min-replicas-max-lag",
+                "0",
+                "min-replicas-to-write",
+                "5");
         unsafe.forEach(server::configSet);
         Map<String, String> original = settings(server);
 
-        assertThatThrownBy(() -> Objects.requireNonNull(engine(SentinelAccess.DEFAULT, null).preparer()).plan(ADOPTION, TIMEOUT))
+        assertThatThrownBy(() -> Objects.requireNonNull(
+                                engine(SentinelAccess.DEFAULT, null).preparer())
+                        .plan(ADOPTION, TIMEOUT))
                 .hasMessageContainingAll("configure-command", "replicaof 127.0.0.1 1");
         ServerPreparer preparer = preparer(SentinelAccess.DEFAULT);
-        assertThat(preparer.plan(ADOPTION, TIMEOUT)).extracting(ServerChange::setting).containsAll(unsafe.keySet()).endsWith("replicaof");
+        assertThat(preparer.plan(ADOPTION, TIMEOUT))
+                .extracting(ServerChange::setting)
+                .containsAll(unsafe.keySet())
+                .endsWith("replicaof");
         assertThat(settings(server)).isEqualTo(original);
 
         apply(preparer, ADOPTION);
@@ -146,7 +178,9 @@ class RedisPreparerIT {
         server.configSet("repl-backlog-ttl", "77");
 
         ServerPreparer preparer = preparer(SentinelAccess.DEFAULT);
-        assertThat(preparer.plan(RELEASE, TIMEOUT).toString()).contains("masterauth").doesNotContain("other-secret");
+        assertThat(preparer.plan(RELEASE, TIMEOUT).toString())
+                .contains("masterauth")
+                .doesNotContain("other-secret");
         apply(preparer, RELEASE);
         String source = address(2).host() + " " + address(2).port();
         expected.putAll(Map.of("replicaof", source, "slaveof", source, "repl-backlog-ttl", "77"));
@@ -155,9 +189,16 @@ class RedisPreparerIT {
     }
 
     private SentinelProcess startSentinel(int number) throws IOException {
-        SentinelProcess sentinel = new SentinelProcess("sentinel-" + number, address(10 + number), Host.local(), workDir,
-                List.of(new SentinelProcess.MonitoredGroup(GROUP, address(1), 2, 20_000 + number, 70_000, 3, TestAccount.ROOT)),
-                List.of("requirepass " + SENTINEL_LOGIN.password(), "sentinel notification-script " + GROUP + " /bin/true",
+        SentinelProcess sentinel = new SentinelProcess(
+                "sentinel-" + number,
+                address(10 + number),
+                Host.local(),
+                workDir,
+                List.of(new SentinelProcess.MonitoredGroup(
+                        GROUP, address(1), 2, 20_000 + number, 70_000, 3, TestAccount.ROOT)),
+                List.of(
+                        "requirepass " + SENTINEL_LOGIN.password(),
+                        "sentinel notification-script " + GROUP + " /bin/true",
                         "sentinel deny-scripts-reconfig " + (number == 1 ? "no" : "yes")));
         resources.add(sentinel);
         sentinel.start();
@@ -174,8 +215,12 @@ class RedisPreparerIT {
     /** Sentinels find each other only if they can log in to the server. */
     private static void awaitMonitoring(SentinelProcess... sentinels) {
         for (SentinelProcess sentinel : sentinels) {
-            Polling.await(sentinel + " monitors the group", TIMEOUT).ignoreExceptionsInstanceOf(JedisException.class)
-                    .untilAsserted(() -> assertThat(monitored(sentinel)).containsEntry("flags", "master").containsEntry("num-other-sentinels", "1").doesNotContainEntry("runid", ""));
+            Polling.await(sentinel + " monitors the group", TIMEOUT)
+                    .ignoreExceptionsInstanceOf(JedisException.class)
+                    .untilAsserted(() -> assertThat(monitored(sentinel))
+                            .containsEntry("flags", "master")
+                            .containsEntry("num-other-sentinels", "1")
+                            .doesNotContainEntry("runid", ""));
         }
     }
 
@@ -185,17 +230,21 @@ class RedisPreparerIT {
         SentinelProcess first = startSentinel(1);
         SentinelProcess second = startSentinel(2);
         awaitMonitoring(first, second);
-        assertThatThrownBy(() -> preparer(SentinelAccess.DEFAULT).plan(ADOPTION, TIMEOUT)).hasMessageContaining("server.sentinel-monitor-credentials-file");
-        assertThatThrownBy(() -> preparer(new SentinelAccess(null, ROOT, true)).plan(ADOPTION, TIMEOUT)).hasMessageContaining("server.sentinel-credentials-file");
+        assertThatThrownBy(() -> preparer(SentinelAccess.DEFAULT).plan(ADOPTION, TIMEOUT))
+                .hasMessageContaining("server.sentinel-monitor-credentials-file");
+        assertThatThrownBy(() -> preparer(new SentinelAccess(null, ROOT, true)).plan(ADOPTION, TIMEOUT))
+                .hasMessageContaining("server.sentinel-credentials-file");
 
         SentinelAccess access = new SentinelAccess(SENTINEL_LOGIN, ROOT, true);
         ServerPreparer preparer = preparer(access);
         second.kill9();
         assertThatThrownBy(() -> preparer.plan(ADOPTION, TIMEOUT)).hasMessageContaining("Sentinel");
-        assertThatThrownBy(() -> preparer.applyOnline(ADOPTION, 2, TIMEOUT)).hasMessageContaining("Cannot reach the Sentinel at " + second.address());
+        assertThatThrownBy(() -> preparer.applyOnline(ADOPTION, 2, TIMEOUT))
+                .hasMessageContaining("Cannot reach the Sentinel at " + second.address());
         second.start();
         awaitMonitoring(first, second);
-        assertThat(preparer.plan(ADOPTION, TIMEOUT).toString()).contains(first.address() + ", " + second.address(), "/bin/true");
+        assertThat(preparer.plan(ADOPTION, TIMEOUT).toString())
+                .contains(first.address() + ", " + second.address(), "/bin/true");
 
         preparer.applyOnline(ADOPTION, 1, TIMEOUT);
         second.freeze();
@@ -207,12 +256,26 @@ class RedisPreparerIT {
 
         second.freeze();
         assertThatThrownBy(() -> preparer.plan(RELEASE, TIMEOUT)).hasMessageContaining("restore-sentinels");
-        assertThat(preparer(new SentinelAccess(null, null, false)).plan(RELEASE, TIMEOUT)).extracting(ServerChange::setting).containsExactly("replicaof");
+        assertThat(preparer(new SentinelAccess(null, null, false)).plan(RELEASE, TIMEOUT))
+                .extracting(ServerChange::setting)
+                .containsExactly("replicaof");
         second.thaw();
         apply(preparer(access), RELEASE);
         awaitMonitoring(first, second);
-        assertThat(monitored(first)).containsAllEntriesOf(Map.of("name", GROUP, "quorum", "2", "down-after-milliseconds", "20001",
-                "failover-timeout", "70000", "parallel-syncs", "3", "notification-script", "/bin/true"));
+        assertThat(monitored(first))
+                .containsAllEntriesOf(Map.of(
+                        "name",
+                        GROUP,
+                        "quorum",
+                        "2",
+                        "down-after-milliseconds",
+                        "20001",
+                        "failover-timeout",
+                        "70000",
+                        "parallel-syncs",
+                        "3",
+                        "notification-script",
+                        "/bin/true"));
         assertThat(monitored(second)).containsEntry("down-after-milliseconds", "20002");
     }
 }

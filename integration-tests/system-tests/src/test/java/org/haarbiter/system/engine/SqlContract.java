@@ -29,7 +29,6 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
-import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.daemon.AgentLoop;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -37,6 +36,7 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerTimeouts;
 import org.haarbiter.agent.engine.mysql.MariadbEngine;
 import org.haarbiter.agent.engine.mysql.client.ExternalChannelSettings;
@@ -109,9 +109,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
                 new ServerTimeouts(HUNG_MILLIS, 5_000, 2_000, 2),
                 new RebuildSettings(
                         workDir.resolve("agent-of-" + server.name()),
-                        server.toolsDir(), new ServerCommands(
-                        server.stopCommand(),
-                        startCommand, null),
+                        server.toolsDir(),
+                        new ServerCommands(server.stopCommand(), startCommand, null),
                         BACKUP_PORT,
                         agentTls),
                 manageEvents);

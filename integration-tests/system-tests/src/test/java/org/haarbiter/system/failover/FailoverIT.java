@@ -111,14 +111,25 @@ class FailoverIT {
     @Test
     void mariadbGroupWithoutWritesRecoversAfterFailover() throws IOException, SQLException {
         Path workDir = workDirectory();
-        try (TestCluster cluster = TestCluster.open(
-                TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false).withMembers(2).withProfile(DEFAULT_PROFILE))) {
+        try (TestCluster cluster = TestCluster.open(TestClusterSpec.of(TestClusterSpec.Engine.MARIADB, workDir, false)
+                .withMembers(2)
+                .withProfile(DEFAULT_PROFILE))) {
             String primary = cluster.awaitPrimary(TIMEOUT).name();
             cluster.database(primary).kill9();
-            cluster.api().await(TestCluster.GROUP, "has failed over", TIMEOUT, g -> !g.primary().equals(primary));
-            assertThat(cluster.recover(TIMEOUT).members()).allMatch(m -> m.replication().received().isEmpty());
-            cluster.api().await(TestCluster.GROUP, "has no replica that is catching up", TIMEOUT,
-                    g -> g.problems().stream().noneMatch(p -> p.code() == ProblemCode.REPLICA_CATCHING_UP));
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has failed over",
+                            TIMEOUT,
+                            g -> !g.primary().equals(primary));
+            assertThat(cluster.recover(TIMEOUT).members())
+                    .allMatch(m -> m.replication().received().isEmpty());
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has no replica that is catching up",
+                            TIMEOUT,
+                            g -> g.problems().stream().noneMatch(p -> p.code() == ProblemCode.REPLICA_CATCHING_UP));
         }
         WorkDirectories.delete(workDir);
     }

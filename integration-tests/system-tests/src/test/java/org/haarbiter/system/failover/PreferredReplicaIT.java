@@ -35,11 +35,13 @@ class PreferredReplicaIT {
         System.out.println("logs are kept in " + workDir + " if this fails");
         try (TestCluster cluster = TestCluster.open(
                 TestClusterSpec.of(engine, workDir, false).withMembers(3).withProfile("normal"))) {
-            DataClient client = engine == TestClusterSpec.Engine.REDIS ? DataClient.redisWithWait(1, 20_000) : DataClient.jdbc();
+            DataClient client =
+                    engine == TestClusterSpec.Engine.REDIS ? DataClient.redisWithWait(1, 20_000) : DataClient.jdbc();
             DatabaseServer primary = cluster.awaitPrimary(TIMEOUT);
             DatabaseServer donor = cluster.servers().group().servers().get(1);
             DatabaseServer preferred = cluster.servers().group().servers().get(2);
-            PolicyPatch patch = new PolicyPatch(null, null, null, null, null, null, null, 60_000L, new TreeMap<>(Map.of(preferred.name(), 10L)));
+            PolicyPatch patch = new PolicyPatch(
+                    null, null, null, null, null, null, null, 60_000L, new TreeMap<>(Map.of(preferred.name(), 10L)));
             cluster.api().command(new AdminCommand.SetPolicy(GROUP, patch, "test", "it is the larger host"));
             write(client, primary, 1, 10);
 
@@ -51,13 +53,30 @@ class PreferredReplicaIT {
             primary.kill9();
             primary.awaitExit(TIMEOUT);
             cluster.agent(preferred.name()).thaw();
-            cluster.api().await(GROUP, "has two running replicas without a source", TIMEOUT,
-                    group -> group.members().stream().filter(m -> m.role().equals("replica") && m.state().equals("running") && !m.replication().receiving()).count() == 2);
+            cluster.api()
+                    .await(
+                            GROUP,
+                            "has two running replicas without a source",
+                            TIMEOUT,
+                            group -> group.members().stream()
+                                            .filter(m -> m.role().equals("replica")
+                                                    && m.state().equals("running")
+                                                    && !m.replication().receiving())
+                                            .count()
+                                    == 2);
             assertThat(client.storedIds(preferred, 11)).isEmpty();
             cluster.api().command(new AdminCommand.Resume(GROUP, null, "test", "fail over"));
 
-            cluster.api().await(GROUP, "has the preferred primary and a replica", TIMEOUT,
-                    group -> group.primary().equals(preferred.name()) && group.members().stream().filter(m -> m.healthy()).count() == 2);
+            cluster.api()
+                    .await(
+                            GROUP,
+                            "has the preferred primary and a replica",
+                            TIMEOUT,
+                            group -> group.primary().equals(preferred.name())
+                                    && group.members().stream()
+                                                    .filter(m -> m.healthy())
+                                                    .count()
+                                            == 2);
             write(client, preferred, 51, 60);
             assertThat(client.storedIds(preferred, 1)).hasSize(60);
             assertThat(cluster.api().switches(GROUP).get(0).safety().proof())
@@ -73,7 +92,8 @@ class PreferredReplicaIT {
         WorkDirectories.delete(workDir);
     }
 
-    private static void write(DataClient client, DatabaseServer server, long firstId, long lastId) throws DataClient.Failure {
+    private static void write(DataClient client, DatabaseServer server, long firstId, long lastId)
+            throws DataClient.Failure {
         DataClient.Session session = client.connect(server.address(), CLIENT_TIMEOUT_MILLIS, CLIENT_TIMEOUT_MILLIS);
         try {
             for (long id = firstId; id <= lastId; id++) {

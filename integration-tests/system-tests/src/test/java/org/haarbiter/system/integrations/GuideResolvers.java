@@ -30,7 +30,9 @@ final class GuideResolvers {
             Files.writeString(
                     directory.resolve(server.name() + ".json"),
                     codeBlock("consul.md")
-                            .replace("10.0.1.21:9201", cluster.agents().healthAddress(server).toString())
+                            .replace(
+                                    "10.0.1.21:9201",
+                                    cluster.agents().healthAddress(server).toString())
                             .replace("10.0.1.21", server.address().host()));
         }
         Files.writeString(directory.resolve("agent.hcl"), """
@@ -52,7 +54,9 @@ final class GuideResolvers {
         Files.writeString(
                 directory.resolve("parent.zone"),
                 ". 300 SOA parent. admin. 1 300 300 300 1\n. 300 NS parent.\nparent. 300 A 127.0.0.1\n"
-                        + codeBlock("delegate-zone.md").replace("db.example", TestCluster.ZONE).replace("10.0.1.11", master.host()));
+                        + codeBlock("delegate-zone.md")
+                                .replace("db.example", TestCluster.ZONE)
+                                .replace("10.0.1.11", master.host()));
         Files.writeString(directory.resolve("root.hints"), ". 300 NS parent.\nparent. 300 A 127.0.0.1\n");
         Path config = Files.writeString(directory.resolve("named.conf"), """
                 options {

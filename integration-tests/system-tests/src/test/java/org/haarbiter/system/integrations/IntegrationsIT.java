@@ -76,14 +76,17 @@ class IntegrationsIT {
         RESOURCES.add(GuideResolvers.startResolver(cluster));
         awaitPrimaryAt(GuideResolvers.resolverAddress(cluster), cluster.dns().writeName());
         if (ServerBinaries.consul().isPresent()) {
-            RESOURCES.add(GuideResolvers.startConsul(cluster, ServerBinaries.consul().orElseThrow()));
+            RESOURCES.add(
+                    GuideResolvers.startConsul(cluster, ServerBinaries.consul().orElseThrow()));
             awaitPrimaryAt(GuideResolvers.CONSUL, "primary.orders.service.consul");
         }
     }
 
     private static void awaitPrimaryAt(HostPort resolver, String name) {
         String primary = cluster.awaitSteady(TIMEOUT).address().host();
-        await(name + " to resolve to " + primary, () -> DnsQuery.query(resolver, name, "A").equals(List.of(primary)));
+        await(
+                name + " to resolve to " + primary,
+                () -> DnsQuery.query(resolver, name, "A").equals(List.of(primary)));
     }
 
     @Test

@@ -36,13 +36,17 @@ class ExternalChannelIT {
     private static final int MEMBERS = 3;
 
     @ParameterizedTest
-    @EnumSource(value = TestClusterSpec.Engine.class, names = {"MARIADB", "MYSQL"})
+    @EnumSource(
+            value = TestClusterSpec.Engine.class,
+            names = {"MARIADB", "MYSQL"})
     void channelIsReportedUntilItMovesWithPrimary(TestClusterSpec.Engine engine) throws Exception {
         boolean mysql = engine == TestClusterSpec.Engine.MYSQL;
         Path workDir = WorkDirectories.create("ha-arbiter-channel-");
         System.out.println(engine + ": logs are kept in " + workDir + " if this fails");
         ServerSpec spec = ServerSpec.of("other", new HostPort("127.0.1.99", 13_306), 99, workDir);
-        try (SqlServer other = mysql ? new MysqlServer(spec) : new MariadbServer(spec.withSettings(List.of("gtid_domain_id=9")));
+        try (SqlServer other = mysql
+                        ? new MysqlServer(spec)
+                        : new MariadbServer(spec.withSettings(List.of("gtid_domain_id=9")));
                 TestCluster cluster = TestCluster.open(new TestClusterSpec(
                         engine, MEMBERS, workDir, false, 1, "wan", "lossless", "drain-timeout-millis: 30000\n"))) {
             other.start();
@@ -56,7 +60,8 @@ class ExternalChannelIT {
                             ? "CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.1.99' FOR CHANNEL 'ext'"
                             : "CHANGE MASTER 'ext' TO MASTER_HOST='127.0.1.99'");
             awaitProblem(cluster, ProblemCode.EXTERNAL_CHANNEL_ON_PRIMARY);
-            assertThat(HactlRunner.capture(cluster, "plan", TestCluster.GROUP).out()).contains("Warning:   Channel ext from");
+            assertThat(HactlRunner.capture(cluster, "plan", TestCluster.GROUP).out())
+                    .contains("Warning:   Channel ext from");
 
             List<SqlServer> members = cluster.servers().sqlGroup().servers();
             for (SqlServer member : members) {
@@ -70,13 +75,15 @@ class ExternalChannelIT {
                     awaitProblem(cluster, ProblemCode.CONFIGURATION_DRIFT);
                 }
             }
-            cluster.api().await(
-                    TestCluster.GROUP,
-                    "has the setting on all members",
-                    TIMEOUT,
-                    g -> ArbiterApi.isRecovered(g, MEMBERS) && !hasProblem(g, ProblemCode.CONFIGURATION_DRIFT));
+            cluster.api()
+                    .await(
+                            TestCluster.GROUP,
+                            "has the setting on all members",
+                            TIMEOUT,
+                            g -> ArbiterApi.isRecovered(g, MEMBERS) && !hasProblem(g, ProblemCode.CONFIGURATION_DRIFT));
             try (WriteWorkload load = WriteWorkload.start(
-                    new WriteWorkload.AnyMember(List.of(other.address())), WriteWorkload.Config.of(1, 20).withLongTimeouts())) {
+                    new WriteWorkload.AnyMember(List.of(other.address())),
+                    WriteWorkload.Config.of(1, 20).withLongTimeouts())) {
                 awaitChannelOnlyOnPrimary(cluster, load);
                 cluster.switchOver("", "move the channel");
                 awaitReplaced(cluster, first);
@@ -101,7 +108,12 @@ class ExternalChannelIT {
     }
 
     private static void awaitReplaced(TestCluster cluster, SqlServer primary) {
-        cluster.api().await(TestCluster.GROUP, "has a new primary", TIMEOUT, g -> !g.primary().equals(primary.name()));
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has a new primary",
+                        TIMEOUT,
+                        g -> !g.primary().equals(primary.name()));
     }
 
     /** Waits until all members are in sync, without a rebuild, and have every write so far. Returns the primary. */
@@ -113,7 +125,9 @@ class ExternalChannelIT {
         for (SqlServer member : cluster.servers().sqlGroup().servers()) {
             Polling.await(member + " has the other cluster's writes", TIMEOUT)
                     .until(() -> load.findLostWrites(member).headSet(newId + 1).isEmpty());
-            assertThat(hasChannel(member)).as("%s has the channel", member).isEqualTo(member.name().equals(primary.name()));
+            assertThat(hasChannel(member))
+                    .as("%s has the channel", member)
+                    .isEqualTo(member.name().equals(primary.name()));
         }
         return primary;
     }
@@ -125,7 +139,8 @@ class ExternalChannelIT {
                 ResultSet rows = statement.executeQuery(mysql ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS")) {
             boolean found = false;
             while (rows.next()) {
-                found |= rows.getString(mysql ? "Channel_Name" : "Connection_name").equals("ext");
+                found |= rows.getString(mysql ? "Channel_Name" : "Connection_name")
+                        .equals("ext");
             }
             return found;
         }

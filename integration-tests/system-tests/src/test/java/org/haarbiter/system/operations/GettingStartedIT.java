@@ -502,7 +502,8 @@ class GettingStartedIT {
         String trimmed = sample.replaceAll("(?m)^  m[23]: .*\\n", "")
                 .replaceFirst("(?m)^  m1: .*$", Matcher.quoteReplacement(masterLine))
                 .replaceFirst("(?ms)^dns:.*?\\n\\n", "\n");
-        return withValues(trimmed, Map.of("data-directory", "raft", "audit-file", "audit.jsonl", "adoption", "automatic"));
+        return withValues(
+                trimmed, Map.of("data-directory", "raft", "audit-file", "audit.jsonl", "adoption", "automatic"));
     }
 
     /** Sets these keys in a sample, uncommenting them if necessary. */

@@ -66,11 +66,19 @@ class InspectIT {
     void inspectsSqlGroup(String product) throws Exception {
         boolean mysql = product.startsWith("MySQL");
         ServerBinaries.Program program = product.endsWith("8.0") ? MysqlVersions.assume80() : null;
-        Function<ServerSpec, SqlServer> factory = spec -> program != null ? new MysqlServer(spec, program) : mysql ? new MysqlServer(spec) : new MariadbServer(spec);
-        // Replicas connect from 127.0.0.1, so the first listens where it connects from, as it would on a host of its own.
+        Function<ServerSpec, SqlServer> factory = spec -> program != null
+                ? new MysqlServer(spec, program)
+                : mysql ? new MysqlServer(spec) : new MariadbServer(spec);
+        // Replicas connect from 127.0.0.1, so the first listens where it connects from, as it would on a host of its
+        // own.
         List<SqlServer> group = new ArrayList<>();
         for (String address : List.of("127.0.0.2:23951", "127.0.0.1:23951", "127.0.0.1:23952")) {
-            SqlServer server = start(factory, address, "report_host=", "sync_relay_log=10000", mysql ? "log_replica_updates=ON" : "log_slave_updates=OFF");
+            SqlServer server = start(
+                    factory,
+                    address,
+                    "report_host=",
+                    "sync_relay_log=10000",
+                    mysql ? "log_replica_updates=ON" : "log_slave_updates=OFF");
             if (group.isEmpty()) {
                 server.enableWritesManually();
             } else {
@@ -89,12 +97,15 @@ class InspectIT {
                 "CREATE TABLE app.legacy (id INT) ENGINE=MyISAM",
                 "CREATE DATABASE ready");
         for (SqlServer server : group) {
-            Polling.await("replication", TIMEOUT).until(() -> !server.queryAsRoot("SHOW DATABASES LIKE 'ready'").isEmpty());
+            Polling.await("replication", TIMEOUT)
+                    .until(() ->
+                            !server.queryAsRoot("SHOW DATABASES LIKE 'ready'").isEmpty());
             server.executeAsRoot("SET GLOBAL general_log_file='" + queryLog(server) + "'", "SET GLOBAL general_log=1");
         }
         String url = (mysql ? "mysql" : "mariadb") + "://reader@";
 
-        JsonNode healthy = report(0, url + hidden.address(), "--write", directory.resolve("out").toString());
+        JsonNode healthy = report(
+                0, url + hidden.address(), "--write", directory.resolve("out").toString());
         assertThat(healthy.get("primary").asText()).isEqualTo(primary.address().toString());
         assertThat(healthy.get("servers")).hasSize(3);
         assertThat(codes(healthy, primary)).contains("MYISAM_TABLE");
@@ -106,22 +117,36 @@ class InspectIT {
 
         CommandOutput text = inspect(PASSWORD, url + primary.address());
         assertThat(text.exitCode()).isEqualTo(8);
-        assertThat(text.out()).contains("SERVER_NOT_INSPECTED", "1 of its replication clients", "sync_relay_log: 10000 -> 1");
-        assertThat(text.out()).containsSubsequence(mysql ? List.of("No server is restarted") : List.of("Restart the replica " + replica.address(), "Switch over", "Restart the former primary"));
+        assertThat(text.out())
+                .contains("SERVER_NOT_INSPECTED", "1 of its replication clients", "sync_relay_log: 10000 -> 1");
+        assertThat(text.out())
+                .containsSubsequence(
+                        mysql
+                                ? List.of("No server is restarted")
+                                : List.of(
+                                        "Restart the replica " + replica.address(),
+                                        "Switch over",
+                                        "Restart the former primary"));
 
         JsonNode limited = report(8, url.replace("reader", "limited") + primary.address());
         assertThat(codes(limited, primary)).contains("CHECK_INCOMPLETE");
-        assertThat(limited.findValuesAsText("check")).contains("accounts", "scheduled events", "discovery of replicas", "MyISAM and MEMORY tables");
+        assertThat(limited.findValuesAsText("check"))
+                .contains("accounts", "scheduled events", "discovery of replicas", "MyISAM and MEMORY tables");
         assertThat(inspect("wrong", url + primary.address()).exitCode()).isEqualTo(7);
 
-        replica.executeAsRoot("STOP REPLICA", "SET GLOBAL rpl_semi_sync_" + (mysql ? "replica" : "slave") + "_enabled=1", "START REPLICA");
+        replica.executeAsRoot(
+                "STOP REPLICA",
+                "SET GLOBAL rpl_semi_sync_" + (mysql ? "replica" : "slave") + "_enabled=1",
+                "START REPLICA");
         primary.executeAsRoot("SET GLOBAL rpl_semi_sync_" + (mysql ? "source" : "master") + "_enabled=1");
         // A commit whose acknowledgement has already arrived does not count as a wait.
         Polling.await("a commit that waits", TIMEOUT).until(() -> {
             primary.executeAsRoot("INSERT INTO app.writes VALUES (" + System.nanoTime() + ")");
-            return !primary.queryAsRoot("SHOW GLOBAL STATUS WHERE Variable_name LIKE '%tx_avg_wait_time' AND Value > 0").isEmpty();
+            return !primary.queryAsRoot("SHOW GLOBAL STATUS WHERE Variable_name LIKE '%tx_avg_wait_time' AND Value > 0")
+                    .isEmpty();
         });
-        assertThat(inspect(TestAccount.ROOT.password(), url.replace("reader", "root") + primary.address()).out())
+        assertThat(inspect(TestAccount.ROOT.password(), url.replace("reader", "root") + primary.address())
+                        .out())
                 .contains(hidden.address().toString(), "Measured by the primary")
                 .doesNotContain("scheduled events", "ERRANT_TRANSACTIONS");
 
@@ -131,12 +156,27 @@ class InspectIT {
         hidden.executeAsRoot(
                 "STOP REPLICA",
                 change + "DELAY=60",
-                mysql ? "CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB=(logs)" : "SET GLOBAL replicate_ignore_db='logs'",
+                mysql
+                        ? "CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB=(logs)"
+                        : "SET GLOBAL replicate_ignore_db='logs'",
                 "SET GLOBAL read_only=0",
                 "SET GLOBAL sql_mode='ANSI_QUOTES'",
                 "DROP USER app");
-        assertThat(codes(report(9, url + primary.address(), "--member", hidden.address().toString()), hidden))
-                .contains("DELAYED_REPLICA", "REPLICATION_FILTER", "ERRANT_TRANSACTIONS", "CONFIGURATION_DRIFT", "ACCOUNT_DRIFT",  "SERVER_NOT_READY", "REPLICATION_RECEIVER_STOPPED");
+        assertThat(codes(
+                        report(
+                                9,
+                                url + primary.address(),
+                                "--member",
+                                hidden.address().toString()),
+                        hidden))
+                .contains(
+                        "DELAYED_REPLICA",
+                        "REPLICATION_FILTER",
+                        "ERRANT_TRANSACTIONS",
+                        "CONFIGURATION_DRIFT",
+                        "ACCOUNT_DRIFT",
+                        "SERVER_NOT_READY",
+                        "REPLICATION_RECEIVER_STOPPED");
     }
 
     private Path queryLog(DatabaseServer server) {
@@ -144,7 +184,9 @@ class InspectIT {
     }
 
     private static void assertOnlyRead(Path log) throws IOException {
-        assertThat(Pattern.compile("(?m)\\d+ Query\\t(.*)").matcher(Files.readString(log)).results()
+        assertThat(Pattern.compile("(?m)\\d+ Query\\t(.*)")
+                        .matcher(Files.readString(log))
+                        .results()
                         .flatMap(query -> Stream.of(query.group(1).split(";"))))
                 .hasSizeGreaterThan(50)
                 .allMatch(sql -> sql.matches("(SELECT|SHOW) .*|SET SESSION lock_wait_timeout=1"));
@@ -152,7 +194,8 @@ class InspectIT {
 
     private void assertWrittenFilesWork(SqlServer server) throws Exception {
         Path files = filesOf(server);
-        String state = "SELECT CONCAT_WS(' ', @@global.sync_relay_log, @@global.read_only, (SELECT COUNT(*) FROM mysql.user))";
+        String state =
+                "SELECT CONCAT_WS(' ', @@global.sync_relay_log, @@global.read_only, (SELECT COUNT(*) FROM mysql.user))";
         String before = server.queryAsRoot(state);
         runScript(server, files.resolve("accounts.sql"));
         runScript(server, files.resolve("online.sql"));
@@ -163,16 +206,22 @@ class InspectIT {
         assertThat(server.queryAsRoot(state)).isEqualTo(before);
 
         String binlog = server.queryAsRoot("SELECT @@log_bin_basename");
-        Files.writeString(server.dataDir().resolveSibling("server.cnf"), Files.readString(files.resolve("zz-ha-arbiter.cnf")), StandardOpenOption.APPEND);
+        Files.writeString(
+                server.dataDir().resolveSibling("server.cnf"),
+                Files.readString(files.resolve("zz-ha-arbiter.cnf")),
+                StandardOpenOption.APPEND);
         server.terminate();
         server.awaitExit(TIMEOUT);
         server.restart();
         server.awaitReady(TIMEOUT);
-        assertThat(server.queryAsRoot("SELECT CONCAT(@@sync_relay_log, @@log_slave_updates + 0, @@log_bin_basename)")).isEqualTo("11" + binlog);
+        assertThat(server.queryAsRoot("SELECT CONCAT(@@sync_relay_log, @@log_slave_updates + 0, @@log_bin_basename)"))
+                .isEqualTo("11" + binlog);
     }
 
     private static void runScript(SqlServer server, Path script) throws Exception {
-        server.executeAsRoot(Files.readAllLines(script).stream().filter(line -> !line.startsWith("--")).toArray(String[]::new));
+        server.executeAsRoot(Files.readAllLines(script).stream()
+                .filter(line -> !line.startsWith("--"))
+                .toArray(String[]::new));
     }
 
     private Path filesOf(DatabaseServer server) {
@@ -180,8 +229,14 @@ class InspectIT {
     }
 
     private static void assertAgentAccepts(Path files) throws Exception {
-        CommandOutput check = CommandOutput.run(new ProcessBuilder(Checkout.launcher("ha-agent"), "check", "--config", files.resolve("ha-agent.yaml").toString()));
-        assertThat(check.out()).contains("server, version").doesNotContain("SERVER_NOT_READY", "MISSING_PRIVILEGES", "UNSAFE_SERVER_SETTING");
+        CommandOutput check = CommandOutput.run(new ProcessBuilder(
+                Checkout.launcher("ha-agent"),
+                "check",
+                "--config",
+                files.resolve("ha-agent.yaml").toString()));
+        assertThat(check.out())
+                .contains("server, version")
+                .doesNotContain("SERVER_NOT_READY", "MISSING_PRIVILEGES", "UNSAFE_SERVER_SETTING");
     }
 
     @Test
@@ -189,7 +244,12 @@ class InspectIT {
         String reader = documented("Redis").get(0).replace("ACL SETUSER", "user");
         List<RedisServer> group = new ArrayList<>();
         for (int i = 1; i <= 3; i++) {
-            group.add(start(RedisServer::new, "127.0.0.1:2396" + i, reader, "user limited on >PASSWORD +info +ping", "repl-backlog-size 1mb"));
+            group.add(start(
+                    RedisServer::new,
+                    "127.0.0.1:2396" + i,
+                    reader,
+                    "user limited on >PASSWORD +info +ping",
+                    "repl-backlog-size 1mb"));
         }
         RedisServer primary = group.get(0);
         RedisServer replica = group.get(1);
@@ -199,24 +259,48 @@ class InspectIT {
         follow(chained, replica);
         replica.configSet("notify-keyspace-events", "KEA");
         try (Jedis admin = chained.connect(TestAccount.ROOT);
-                SentinelProcess sentinel = new SentinelProcess("sentinel", HostPort.parse("127.0.0.1:23969"), Host.local(), directory,
-                        List.of(SentinelProcess.MonitoredGroup.of("cache", primary.address(), 600_000)), List.of())) {
+                SentinelProcess sentinel = new SentinelProcess(
+                        "sentinel",
+                        HostPort.parse("127.0.0.1:23969"),
+                        Host.local(),
+                        directory,
+                        List.of(SentinelProcess.MonitoredGroup.of("cache", primary.address(), 600_000)),
+                        List.of())) {
             sentinel.start();
             sentinel.awaitReady(TIMEOUT);
             sentinel.awaitDiscovery("cache", 1, 0, TIMEOUT);
             admin.aclDelUser(TestAccount.AGENT.user());
             admin.configResetStat();
-            JsonNode report = report(8, "redis://reader@" + replica.address(), "--write", directory.resolve("out").toString());
+            JsonNode report = report(
+                    8,
+                    "redis://reader@" + replica.address(),
+                    "--write",
+                    directory.resolve("out").toString());
             // The statistics also count rejected commands. PUBLISH is Sentinel's, and arrives by replication.
             assertThat(admin.info("commandstats").lines().skip(1).map(line -> line.replaceAll("cmdstat_|:.*", "")))
                     .contains("config|get")
-                    .isSubsetOf("config|resetstat", "auth", "ping", "info", "config|get", "client|id", "client|list", "acl|list", "acl|dryrun", "publish", "select");
+                    .isSubsetOf(
+                            "config|resetstat",
+                            "auth",
+                            "ping",
+                            "info",
+                            "config|get",
+                            "client|id",
+                            "client|list",
+                            "acl|list",
+                            "acl|dryrun",
+                            "publish",
+                            "select");
             assertThat(report.get("servers")).hasSize(3);
-            assertThat(report.findValuesAsText("code")).contains("REDIS_SENTINEL_ATTACHED").doesNotContain("CHECK_INCOMPLETE", "ACCOUNT_DRIFT", "ERRANT_TRANSACTIONS");
+            assertThat(report.findValuesAsText("code"))
+                    .contains("REDIS_SENTINEL_ATTACHED")
+                    .doesNotContain("CHECK_INCOMPLETE", "ACCOUNT_DRIFT", "ERRANT_TRANSACTIONS");
             assertThat(codes(report, replica)).contains("CONFIGURATION_DRIFT");
             assertThat(codes(report, chained)).contains("TOPOLOGY_UNSUPPORTED");
-            assertThat(inspect("", "redis://" + sentinel.address()).toString()).contains("is a Sentinel", primary.address().toString());
-            assertThat(report(8, "redis://limited@" + primary.address()).findValuesAsText("check")).contains("settings", "accounts", "attached Sentinels");
+            assertThat(inspect("", "redis://" + sentinel.address()).toString())
+                    .contains("is a Sentinel", primary.address().toString());
+            assertThat(report(8, "redis://limited@" + primary.address()).findValuesAsText("check"))
+                    .contains("settings", "accounts", "attached Sentinels");
 
             Path files = filesOf(chained);
             List<String> accounts = admin.aclList();
@@ -231,7 +315,8 @@ class InspectIT {
         primary.replicateManually(chained);
         assertThat(report(9, "redis://reader@" + primary.address()).toString()).contains("Replication is circular");
         primary.kill9();
-        assertThat(codes(report(9, "redis://reader@" + replica.address()), replica)).contains("SERVER_NOT_INSPECTED");
+        assertThat(codes(report(9, "redis://reader@" + replica.address()), replica))
+                .contains("SERVER_NOT_INSPECTED");
 
         primary.addSetting("include " + filesOf(primary).resolve("ha-arbiter.conf"));
         primary.restart();
@@ -242,43 +327,83 @@ class InspectIT {
     @Test
     void verifiesServerCertificates() throws Exception {
         for (String name : List.of("good", "other")) {
-            assertThat(CommandOutput.run(new ProcessBuilder("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2",
-                    "-subj", "/CN=" + name, "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", name + ".key", "-out", name + ".crt")
-                    .directory(directory.toFile())).exitCode()).isZero();
+            assertThat(CommandOutput.run(new ProcessBuilder(
+                                            "openssl",
+                                            "req",
+                                            "-x509",
+                                            "-newkey",
+                                            "rsa:2048",
+                                            "-nodes",
+                                            "-days",
+                                            "2",
+                                            "-subj",
+                                            "/CN=" + name,
+                                            "-addext",
+                                            "subjectAltName=IP:127.0.0.1",
+                                            "-keyout",
+                                            name + ".key",
+                                            "-out",
+                                            name + ".crt")
+                                    .directory(directory.toFile()))
+                            .exitCode())
+                    .isZero();
         }
         String certificate = directory.resolve("good.crt").toString();
         String key = directory.resolve("good.key").toString();
         String other = directory.resolve("other.crt").toString();
-        SqlServer sql = start(MariadbServer::new, "127.0.0.1:23971", "ssl", "ssl_cert=" + certificate, "ssl_key=" + key);
+        SqlServer sql =
+                start(MariadbServer::new, "127.0.0.1:23971", "ssl", "ssl_cert=" + certificate, "ssl_key=" + key);
         sql.executeAsRoot(documented("MariaDB").toArray(String[]::new));
-        start(RedisServer::new, "127.0.0.1:23972", documented("Redis").get(0).replace("ACL SETUSER", "user"),
-                "tls-port 23973", "tls-cert-file " + certificate, "tls-key-file " + key, "tls-ca-cert-file " + certificate);
+        start(
+                RedisServer::new,
+                "127.0.0.1:23972",
+                documented("Redis").get(0).replace("ACL SETUSER", "user"),
+                "tls-port 23973",
+                "tls-cert-file " + certificate,
+                "tls-key-file " + key,
+                "tls-ca-cert-file " + certificate);
 
         String sqlUrl = "mariadb://reader@" + sql.address();
         assertThat(inspect(PASSWORD, sqlUrl, "--server-ca", certificate).out()).contains("SERVER_CERTIFICATE_EXPIRING");
         assertThat(inspect(PASSWORD, sqlUrl, "--server-ca", other).toString()).contains("identity cannot be verified");
         String redisUrl = "rediss://reader@127.0.0.1:23973";
-        assertThat(inspect(PASSWORD, redisUrl, "--server-ca", certificate, "--server-cert", certificate, "--server-key", key).out()).contains("SERVER_CERTIFICATE_EXPIRING");
+        assertThat(inspect(
+                                PASSWORD,
+                                redisUrl,
+                                "--server-ca",
+                                certificate,
+                                "--server-cert",
+                                certificate,
+                                "--server-key",
+                                key)
+                        .out())
+                .contains("SERVER_CERTIFICATE_EXPIRING");
         assertThat(inspect(PASSWORD, redisUrl, "--server-ca", other).toString()).contains("cannot inspect", "PKIX");
     }
 
     private static void follow(RedisServer replica, RedisServer source) throws IOException {
         replica.replicateManually(source);
-        try (Jedis admin = source.connect(TestAccount.ROOT); Jedis follower = replica.connect(TestAccount.ROOT)) {
-            Polling.await("replication", TIMEOUT).until(() -> admin.info().contains("state=online") && follower.info().contains("master_link_status:up"));
+        try (Jedis admin = source.connect(TestAccount.ROOT);
+                Jedis follower = replica.connect(TestAccount.ROOT)) {
+            Polling.await("replication", TIMEOUT)
+                    .until(() -> admin.info().contains("state=online")
+                            && follower.info().contains("master_link_status:up"));
         }
     }
 
     private static void runCommands(Jedis admin, Path script) throws IOException {
         for (String line : Files.readAllLines(script)) {
             String[] words = line.replace("\"", "").split(" ", -1);
-            admin.sendCommand(() -> words[0].getBytes(StandardCharsets.UTF_8), Arrays.copyOfRange(words, 1, words.length));
+            admin.sendCommand(
+                    () -> words[0].getBytes(StandardCharsets.UTF_8), Arrays.copyOfRange(words, 1, words.length));
         }
     }
 
-    private <T extends DatabaseServer> T start(Function<ServerSpec, T> factory, String address, String... settings) throws IOException {
+    private <T extends DatabaseServer> T start(Function<ServerSpec, T> factory, String address, String... settings)
+            throws IOException {
         int id = servers.size() + 1;
-        T server = factory.apply(ServerSpec.of("s" + id, HostPort.parse(address), id, directory).withSettings(List.of(settings)));
+        T server = factory.apply(
+                ServerSpec.of("s" + id, HostPort.parse(address), id, directory).withSettings(List.of(settings)));
         servers.add(server);
         server.start();
         server.awaitReady(TIMEOUT);
@@ -303,14 +428,17 @@ class InspectIT {
     }
 
     private static JsonNode report(int exitCode, String... arguments) throws Exception {
-        CommandOutput result = inspect(PASSWORD, Stream.concat(Stream.of(arguments), Stream.of("-o", "json")).toArray(String[]::new));
+        CommandOutput result = inspect(
+                PASSWORD,
+                Stream.concat(Stream.of(arguments), Stream.of("-o", "json")).toArray(String[]::new));
         assertThat(result.exitCode()).as("%s", result).isEqualTo(exitCode);
         return new ObjectMapper().readTree(result.out());
     }
 
     private static List<String> codes(JsonNode report, DatabaseServer server) {
         return report.get("problems").findParents("code").stream()
-                .filter(problem -> problem.get("subject").asText().equals(server.address().toString()))
+                .filter(problem ->
+                        problem.get("subject").asText().equals(server.address().toString()))
                 .map(problem -> problem.get("code").asText())
                 .toList();
     }

@@ -79,21 +79,27 @@ class MasterJoinIT {
         }
         awaitConnections(3);
         assertThat(directory.resolve("m2/tls/root.key")).doesNotExist();
-        assertThat(run("hactl", "certificate revoke --master m1 --yes --reason test").err()).contains("is a voter");
+        assertThat(run("hactl", "certificate revoke --master m1 --yes --reason test")
+                        .err())
+                .contains("is a voter");
 
         Objects.requireNonNull(masters.get(1)).kill9();
         // Its settings name only the dead master, and so did those of hactl.
         Objects.requireNonNull(agents.remove(23)).close();
         startAgent(23);
         awaitConnections(2);
-        Polling.await("a new leader", TIMEOUT).until(() -> run("hactl", "master list").exitCode() == 0);
+        Polling.await("a new leader", TIMEOUT)
+                .until(() -> run("hactl", "master list").exitCode() == 0);
         awaitWrite(21);
         Objects.requireNonNull(servers.get(21)).kill();
         awaitWrite(22, 23);
 
         // Without the root key, agents and masters still join.
         enroll(24, 3, hactl("token create orders"));
-        assertThat(enrollments.values().stream().map(AgentEnrollment::groupSecret).distinct()).hasSize(1);
+        assertThat(enrollments.values().stream()
+                        .map(AgentEnrollment::groupSecret)
+                        .distinct())
+                .hasSize(1);
         hactl("master remove m1 --yes --reason lost");
         setUp(4, "join " + NETWORK + "2:7501 --token " + masterToken);
         startMaster(4);
@@ -106,13 +112,15 @@ class MasterJoinIT {
                 .untilAsserted(() -> assertThat(hactl("certificate list")).doesNotContainPattern("orders .* m1 "));
         hactl("certificate revoke orders db21 --yes --reason stolen");
         hactl("certificate revoke --master m1 --yes --reason lost");
-        Polling.await("m1's hactl to be locked out", TIMEOUT).until(() -> run("hactl", "master list").exitCode() != 0);
+        Polling.await("m1's hactl to be locked out", TIMEOUT)
+                .until(() -> run("hactl", "master list").exitCode() != 0);
         try (AgentNode revoked = Objects.requireNonNull(agents.remove(21))) {
             Polling.await("the revoked agent to be disconnected", TIMEOUT).until(() -> revoked.mastersConnected() == 0);
         }
         awaitConnections(3);
         awaitWrite(22, 23);
-        assertThat(new TlsDirectory(directory.resolve("db22/tls")).roster().revokedKeys()).hasSize(2);
+        assertThat(new TlsDirectory(directory.resolve("db22/tls")).roster().revokedKeys())
+                .hasSize(2);
         for (int number : masters.keySet()) {
             assertThat(Files.readString(directory.resolve("m" + number + ".log"))
                             + Files.readString(directory.resolve("m" + number + "/audit.jsonl")))
@@ -125,7 +133,9 @@ class MasterJoinIT {
     }
 
     private String setUp(int number, String words) throws Exception {
-        return succeed("ha-master", words + " --name m" + number + " --address " + NETWORK + number + " --directory m" + number);
+        return succeed(
+                "ha-master",
+                words + " --name m" + number + " --address " + NETWORK + number + " --directory m" + number);
     }
 
     private void startMaster(int number) throws IOException {
@@ -133,19 +143,24 @@ class MasterJoinIT {
         ChildProcess master = new ChildProcess(
                 name,
                 Host.local(),
-                List.of(Checkout.launcher("ha-master"), "--config", directory.resolve(name + "/ha-master.yaml").toString()),
+                List.of(
+                        Checkout.launcher("ha-master"),
+                        "--config",
+                        directory.resolve(name + "/ha-master.yaml").toString()),
                 directory.resolve(name + ".log"));
         masters.put(number, master);
         master.start();
         TlsDirectory files = new TlsDirectory(directory.resolve(name + "/tls"));
-        Polling.await(name + " to be a voter", TIMEOUT).until(() -> files.roster().masters().containsKey(name));
+        Polling.await(name + " to be a voter", TIMEOUT)
+                .until(() -> files.roster().masters().containsKey(name));
     }
 
     private void enroll(int member, int master, String printed) throws JoinException {
         enrollments.put(
                 member,
                 JoinClient.connect(new HostPort(NETWORK + master, 7501), token(printed))
-                        .enrollAgent("db" + member, List.of(NETWORK + member), directory.resolve("db" + member + "/tls")));
+                        .enrollAgent(
+                                "db" + member, List.of(NETWORK + member), directory.resolve("db" + member + "/tls")));
         MemoryServer server = fleet.add(new HostPort(NETWORK + member, 3306));
         if (!servers.isEmpty() && master == 1) {
             server.configureSource(servers.firstEntry().getValue().address());
@@ -162,9 +177,15 @@ class MasterJoinIT {
                 member,
                 new AgentNode(
                         new MemberIdentity(
-                                enrollment.group(), "db" + member, "here", server.address(), new HostPort(NETWORK + member, 7401), true),
+                                enrollment.group(),
+                                "db" + member,
+                                "here",
+                                server.address(),
+                                new HostPort(NETWORK + member, 7401),
+                                true),
                         new MemoryEngine(fleet, server),
-                        SettingsReader.text("timing", enrollment.timingSection()).read(Timing::read),
+                        SettingsReader.text("timing", enrollment.timingSection())
+                                .read(Timing::read),
                         0,
                         directory.resolve("db" + member),
                         enrollment.masters(),
@@ -205,7 +226,8 @@ class MasterJoinIT {
     private CommandOutput run(String program, String words) throws Exception {
         ProcessBuilder command = new ProcessBuilder(Checkout.launcher(program)).directory(directory.toFile());
         command.command().addAll(List.of(words.split(" ", -1)));
-        command.environment().put("HA_CONFIG", directory.resolve("m1/hactl.yaml").toString());
+        command.environment()
+                .put("HA_CONFIG", directory.resolve("m1/hactl.yaml").toString());
         return CommandOutput.run(command);
     }
 }

@@ -185,8 +185,8 @@ class MultiClusterIT {
                                 null,
                                 "ann",
                                 "back")),
-                        east.command(
-                                new AdminCommand.HandOverGroup(TestCluster.GROUP, "west", view.epoch(), "ann", "back"))))
+                        east.command(new AdminCommand.HandOverGroup(
+                                TestCluster.GROUP, "west", view.epoch(), "ann", "back"))))
                 .allMatch(CommandResult::accepted);
         load.awaitAcknowledged(load.history().ids().size() + (LEASE_SECONDS + 2) * WRITES, TIMEOUT);
         assertThat(hactl(0, moveBack).out()).contains("Cluster west manages group members");

@@ -31,7 +31,14 @@ class MysqlUpgradeIT {
         Path workDir = WorkDirectories.create("ha-arbiter-upgrade-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         TestClusterSpec spec = new TestClusterSpec(
-                TestClusterSpec.Engine.MYSQL, MEMBERS, workDir, false, 1, TestClusterSpec.LONG_LEASE_PROFILE, "lossless", "drain-timeout-millis: 30000\n");
+                TestClusterSpec.Engine.MYSQL,
+                MEMBERS,
+                workDir,
+                false,
+                1,
+                TestClusterSpec.LONG_LEASE_PROFILE,
+                "lossless",
+                "drain-timeout-millis: 30000\n");
         try (TestCluster cluster = TestCluster.open(spec, server -> {
             MysqlServer mysql = new MysqlServer(server, oldest);
             return server.serverId() == 2 ? mysql : mysql.withLegacyPlugins();
@@ -68,7 +75,12 @@ class MysqlUpgradeIT {
             }
         }
         cluster.switchOver("", "upgrade");
-        cluster.api().await(TestCluster.GROUP, "has a new primary", TIMEOUT, g -> !g.primary().equals(primary.name()));
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has a new primary",
+                        TIMEOUT,
+                        g -> !g.primary().equals(primary.name()));
         load.awaitAcknowledgedBy(cluster.awaitSteady(TIMEOUT).address(), TIMEOUT);
         // MySQL 8.0.33 was seen to hang in a shutdown that began during START REPLICA.
         cluster.api().awaitRecovered(TestCluster.GROUP, MEMBERS, TIMEOUT);
@@ -76,7 +88,8 @@ class MysqlUpgradeIT {
         awaitNoWarning(cluster);
     }
 
-    private static void upgrade(TestCluster cluster, SqlServer server, ServerBinaries.Program version) throws Exception {
+    private static void upgrade(TestCluster cluster, SqlServer server, ServerBinaries.Program version)
+            throws Exception {
         ((MysqlServer) server).upgradeTo(version);
         server.awaitReady(TIMEOUT);
         assertThat(server.queryAsRoot("SELECT @@version")).startsWith(version.version());
@@ -84,10 +97,11 @@ class MysqlUpgradeIT {
     }
 
     private static void awaitNoWarning(TestCluster cluster) {
-        cluster.api().await(
-                TestCluster.GROUP,
-                "has no warning",
-                TIMEOUT,
-                g -> g.problems().stream().allMatch(problem -> problem.severity() == Severity.INFO));
+        cluster.api()
+                .await(
+                        TestCluster.GROUP,
+                        "has no warning",
+                        TIMEOUT,
+                        g -> g.problems().stream().allMatch(problem -> problem.severity() == Severity.INFO));
     }
 }

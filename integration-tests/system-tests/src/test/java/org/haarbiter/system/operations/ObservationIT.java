@@ -41,8 +41,10 @@ import redis.clients.jedis.Jedis;
 class ObservationIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
     private static final Pattern GENERAL_LOG_ENTRY = Pattern.compile("\t *(\\d+) ([A-Z][A-Za-z ]+)\t(.*)");
-    private static final Pattern SQL_READ = Pattern.compile("(?i)\\s*(/\\*.*?\\*/)?\\s*(SELECT|SHOW|SET (SESSION|NAMES)) .*|DO 0");
-    private static final Pattern REDIS_READ = Pattern.compile("(?i)(auth|ping|info|config get|client (id|list)|acl (list|dryrun))\\b.*");
+    private static final Pattern SQL_READ =
+            Pattern.compile("(?i)\\s*(/\\*.*?\\*/)?\\s*(SELECT|SHOW|SET (SESSION|NAMES)) .*|DO 0");
+    private static final Pattern REDIS_READ =
+            Pattern.compile("(?i)(auth|ping|info|config get|client (id|list)|acl (list|dryrun))\\b.*");
 
     /** How the agent finds denied and renamed commands. The server rejects the arguments, and no client has ID 0. */
     private static final Set<String> REDIS_PERMISSION_PROBES = Set.of(
@@ -76,30 +78,46 @@ class ObservationIT {
         }
         DatabaseServer primary = group.servers().get(0);
         DatabaseServer successor = group.servers().get(1);
-        cluster.api().await(name, "is observed with three healthy members", TIMEOUT, view -> view.state().equals("observed")
-                && view.primary().equals(primary.name())
-                && view.members().stream().filter(MemberView::healthy).count() == 3);
+        cluster.api()
+                .await(
+                        name,
+                        "is observed with three healthy members",
+                        TIMEOUT,
+                        view -> view.state().equals("observed")
+                                && view.primary().equals(primary.name())
+                                && view.members().stream()
+                                                .filter(MemberView::healthy)
+                                                .count()
+                                        == 3);
         assertThat(HactlRunner.capture(cluster, "status").out())
                 .containsPattern(name + " +" + engine.label() + " +observed +" + primary.name());
         Polling.await("the health checks pass", TIMEOUT)
                 .until(() -> health(primary, 1, "/primary") == 200 && health(successor, 2, "/replica") == 200);
         assertThat(health(successor, 2, "/primary")).isEqualTo(503);
         for (Callable<List<String>> log : logs) {
-            Polling.await("the agent has checked the accounts", TIMEOUT).until(() -> log.call().stream()
-                    .anyMatch(statement -> statement.matches("(?i).*(mysql\\.(user|global_priv)|acl list).*")));
+            Polling.await("the agent has checked the accounts", TIMEOUT)
+                    .until(() -> log.call().stream()
+                            .anyMatch(statement -> statement.matches("(?i).*(mysql\\.(user|global_priv)|acl list).*")));
         }
         List<String> statements = new ArrayList<>(logs.get(0).call());
 
         primary.kill9();
-        Polling.await("the audit log has the failover", TIMEOUT).until(() -> cluster.api().events().stream()
-                .anyMatch(event -> event.group().equals(name) && event.message().contains("has exited")));
+        Polling.await("the audit log has the failover", TIMEOUT)
+                .until(() -> cluster.api().events().stream()
+                        .anyMatch(event ->
+                                event.group().equals(name) && event.message().contains("has exited")));
         assertThat(HactlRunner.capture(cluster, "log", name).out()).contains("a failover would have started");
         if (successor instanceof SqlServer sql) {
             sql.executeAsRoot("STOP REPLICA", "RESET REPLICA ALL");
         }
         successor.enableWritesManually();
-        cluster.api().await(name, "has the other tool's primary", TIMEOUT, view -> view.state().equals("observed")
-                && view.primary().equals(successor.name()));
+        cluster.api()
+                .await(
+                        name,
+                        "has the other tool's primary",
+                        TIMEOUT,
+                        view -> view.state().equals("observed")
+                                && view.primary().equals(successor.name()));
         for (DatabaseServer server : group.servers()) {
             cluster.agent(server.name()).terminate();
             cluster.agent(server.name()).awaitExit(TIMEOUT);
@@ -150,7 +168,8 @@ class ObservationIT {
 
     private static int health(DatabaseServer server, int number, String path) throws IOException {
         HostPort address = cluster.agents().healthAddress(server, number);
-        var connection = (HttpURLConnection) URI.create("http://" + address + path).toURL().openConnection();
+        var connection = (HttpURLConnection)
+                URI.create("http://" + address + path).toURL().openConnection();
         try {
             return connection.getResponseCode();
         } finally {

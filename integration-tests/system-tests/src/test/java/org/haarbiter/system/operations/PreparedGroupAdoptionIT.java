@@ -35,7 +35,14 @@ class PreparedGroupAdoptionIT {
     @BeforeAll
     static void startMaster() throws Exception {
         cluster = RESOURCES.add(TestCluster.open(new TestClusterSpec(
-                Engine.REDIS, 2, RESOURCES.workDir(), false, 1, TestClusterSpec.LONG_LEASE_PROFILE, "bounded", "adoption: manual\n")));
+                Engine.REDIS,
+                2,
+                RESOURCES.workDir(),
+                false,
+                1,
+                TestClusterSpec.LONG_LEASE_PROFILE,
+                "bounded",
+                "adoption: manual\n")));
     }
 
     @Test
@@ -51,7 +58,9 @@ class PreparedGroupAdoptionIT {
         String name = "prepared-" + engine.label();
         var group = cluster.prepareGroup(name, List.of(Engine.values()).indexOf(engine) + 1, engine);
         group.enableWritesManually();
-        List<ChildProcess> agents = group.servers().stream().map(server -> cluster.agent(server.name())).toList();
+        List<ChildProcess> agents = group.servers().stream()
+                .map(server -> cluster.agent(server.name()))
+                .toList();
         String primary = group.servers().get(0).name();
         agents.get(0).start();
         agents.get(1).start();
@@ -64,23 +73,38 @@ class PreparedGroupAdoptionIT {
         hactl(0, "switchover", name, "--reason", "test");
         cluster.api().awaitRecovered(name, 3, TIMEOUT);
         assertThat(hactl(0, "release", name, "--yes")).contains("released; the primary is " + primary);
-        cluster.api().await(name, "is observed and healthy", TIMEOUT,
-                view -> view.state().equals("observed") && view.primary().equals(primary) && view.members().stream().allMatch(MemberView::healthy));
+        cluster.api()
+                .await(
+                        name,
+                        "is observed and healthy",
+                        TIMEOUT,
+                        view -> view.state().equals("observed")
+                                && view.primary().equals(primary)
+                                && view.members().stream().allMatch(MemberView::healthy));
 
         for (ChildProcess agent : agents) {
             agent.kill9();
         }
         ProcessBuilder stopHook = new ProcessBuilder(
-                Checkout.launcher("ha-agent"), "fence-after-stop", "--config", cluster.agents().configFile(primary).toString());
+                Checkout.launcher("ha-agent"),
+                "fence-after-stop",
+                "--config",
+                cluster.agents().configFile(primary).toString());
         stopHook.environment().put("SERVICE_RESULT", "signal");
-        assertThat(CommandOutput.run(stopHook).combined()).contains("leaving the server unchanged: its member was never adopted");
+        assertThat(CommandOutput.run(stopHook).combined())
+                .contains("leaving the server unchanged: its member was never adopted");
         group.close();
     }
 
     private static void awaitAgents(String group, int count) {
-        cluster.api().await(group, "has " + count + " connected agents", TIMEOUT,
-                view -> view.members().size() == count
-                        && view.problems().stream().noneMatch(problem -> problem.code() == ProblemCode.AGENT_NOT_CONNECTED));
+        cluster.api()
+                .await(
+                        group,
+                        "has " + count + " connected agents",
+                        TIMEOUT,
+                        view -> view.members().size() == count
+                                && view.problems().stream()
+                                        .noneMatch(problem -> problem.code() == ProblemCode.AGENT_NOT_CONNECTED));
     }
 
     private static String hactl(int expectedExitCode, String... arguments) throws Exception {

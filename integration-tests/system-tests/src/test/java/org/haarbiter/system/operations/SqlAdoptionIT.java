@@ -56,12 +56,14 @@ class SqlAdoptionIT {
     private static final Duration TIMEOUT = Duration.ofSeconds(90);
 
     /** The lines of the testkit's configuration that prepare a server for the arbiter. */
-    private static final Pattern PREPARED = Pattern.compile("(binlog_format|log_\\w+_updates|gtid_|enforce_gtid|sync_|innodb_flush|"
-            + "(super_)?read_only|offline_mode|skip_\\w+_start|rpl_semi|init_rpl|\\w+_net_timeout|event_sch|plugin_load|"
-            + "replica_parallel|performance_schema_(error_size|instrument)).*");
+    private static final Pattern PREPARED =
+            Pattern.compile("(binlog_format|log_\\w+_updates|gtid_|enforce_gtid|sync_|innodb_flush|"
+                    + "(super_)?read_only|offline_mode|skip_\\w+_start|rpl_semi|init_rpl|\\w+_net_timeout|event_sch|plugin_load|"
+                    + "replica_parallel|performance_schema_(error_size|instrument)).*");
 
     private static final Pattern POSITION = Pattern.compile("gtid_(.*_pos|binlog_state|executed|purged|owned)");
-    private static final Pattern CHANNEL_OPTION = Pattern.compile("(?i).*(_Host|_User|Retry|Retry_Count|_SSL_.*|Using_Gtid|Auto_Position|public_key|_Running|heartbeat_period)");
+    private static final Pattern CHANNEL_OPTION = Pattern.compile(
+            "(?i).*(_Host|_User|Retry|Retry_Count|_SSL_.*|Using_Gtid|Auto_Position|public_key|_Running|heartbeat_period)");
 
     @RegisterExtension
     static final SharedResources RESOURCES = new SharedResources("sql-adoption");
@@ -77,7 +79,10 @@ class SqlAdoptionIT {
         cluster = RESOURCES.add(TestCluster.open(new TestClusterSpec(
                 Engine.REDIS, 2, RESOURCES.workDir(), false, 1, "wan", "bounded", "adoption: manual\n")));
         // Only the master is needed.
-        cluster.servers().group().servers().forEach(server -> cluster.agent(server.name()).kill9());
+        cluster.servers()
+                .group()
+                .servers()
+                .forEach(server -> cluster.agent(server.name()).kill9());
     }
 
     @AfterEach
@@ -91,8 +96,17 @@ class SqlAdoptionIT {
     @Test
     void mariadbIsRestoredAfterFailover() throws Exception {
         startGroup("maria", 1, Engine.MARIADB, MariadbServer::new, List.of("", "", "skip_log_bin"));
-        primary().executeAsRoot("SET GLOBAL event_scheduler=ON", "SET GLOBAL rpl_semi_sync_master_timeout=300", "SET GLOBAL rpl_semi_sync_master_enabled=ON");
-        servers.get(1).executeAsRoot("STOP SLAVE", "SET GLOBAL rpl_semi_sync_slave_enabled=ON", "CHANGE MASTER TO MASTER_USE_GTID=slave_pos", "START SLAVE");
+        primary()
+                .executeAsRoot(
+                        "SET GLOBAL event_scheduler=ON",
+                        "SET GLOBAL rpl_semi_sync_master_timeout=300",
+                        "SET GLOBAL rpl_semi_sync_master_enabled=ON");
+        servers.get(1)
+                .executeAsRoot(
+                        "STOP SLAVE",
+                        "SET GLOBAL rpl_semi_sync_slave_enabled=ON",
+                        "CHANGE MASTER TO MASTER_USE_GTID=slave_pos",
+                        "START SLAVE");
         servers.get(2).executeAsRoot("SET GLOBAL long_query_time=3");
         List<Map<String, String>> before = snapshots();
         try (StickyWriter writer = startAgentsAndWriter()) {
@@ -107,16 +121,34 @@ class SqlAdoptionIT {
     @Test
     void mysql80WithoutGtidsIsRestoredAfterFailover() throws Exception {
         var program = MysqlVersions.assume80();
-        startGroup("my", 2, Engine.MYSQL, spec -> new MysqlServer(spec, program), List.of("", "super_read_only=ON", "binlog_format=MIXED"));
-        primary().executeAsRoot("SET PERSIST read_only=OFF", "SET PERSIST sync_binlog=0", "CREATE TABLE app.legacy (id INT) ENGINE=MyISAM");
+        startGroup(
+                "my",
+                2,
+                Engine.MYSQL,
+                spec -> new MysqlServer(spec, program),
+                List.of("", "super_read_only=ON", "binlog_format=MIXED"));
+        primary()
+                .executeAsRoot(
+                        "SET PERSIST read_only=OFF",
+                        "SET PERSIST sync_binlog=0",
+                        "CREATE TABLE app.legacy (id INT) ENGINE=MyISAM");
         List<Map<String, String>> before = snapshots();
         try (StickyWriter writer = startAgentsAndWriter()) {
-            primary().executeAsRoot("SET GLOBAL enforce_gtid_consistency=WARN", "BEGIN", "INSERT INTO app.ticks VALUES ()",
-                    "INSERT INTO app.legacy VALUES (1)", "COMMIT", "DROP TABLE app.legacy", "SET GLOBAL enforce_gtid_consistency=OFF");
+            primary()
+                    .executeAsRoot(
+                            "SET GLOBAL enforce_gtid_consistency=WARN",
+                            "BEGIN",
+                            "INSERT INTO app.ticks VALUES ()",
+                            "INSERT INTO app.legacy VALUES (1)",
+                            "COMMIT",
+                            "DROP TABLE app.legacy",
+                            "SET GLOBAL enforce_gtid_consistency=OFF");
             HactlRunner.capture(cluster, "adopt", group, "--yes", "--wait-timeout", "1");
             Path log = cluster.agents().configFile(primary().name()).resolveSibling("log");
-            Polling.await("the adoption has stopped", TIMEOUT).until(() -> Files.readString(log).contains("would fail with GTIDs"));
-            assertThat(primary().queryAsRoot("SELECT @@enforce_gtid_consistency")).isEqualTo("WARN");
+            Polling.await("the adoption has stopped", TIMEOUT)
+                    .until(() -> Files.readString(log).contains("would fail with GTIDs"));
+            assertThat(primary().queryAsRoot("SELECT @@enforce_gtid_consistency"))
+                    .isEqualTo("WARN");
             primary().executeAsRoot("TRUNCATE performance_schema.events_errors_summary_global_by_error");
 
             transition("adopt", writer);
@@ -139,10 +171,17 @@ class SqlAdoptionIT {
 
             transition("release", writer, "--no-switchover");
 
-            assertThat(snapshot(successor)).containsEntry("sync_relay_log", "77").containsEntry("sync_binlog", "0")
-                    .containsEntry("rpl_semi_sync_master_enabled", "OFF").containsEntry("arbiter.cnf", "log_bin=binlog");
-            assertThat(snapshot(original)).containsEntry("read_only", "ON").containsEntry("arbiter.cnf", "read_only=ON");
-            assertThat(successor.queryAsRoot("SELECT COUNT(*) FROM app.ticks")).as("runs of an event whose scheduler was off").isEqualTo("0");
+            assertThat(snapshot(successor))
+                    .containsEntry("sync_relay_log", "77")
+                    .containsEntry("sync_binlog", "0")
+                    .containsEntry("rpl_semi_sync_master_enabled", "OFF")
+                    .containsEntry("arbiter.cnf", "log_bin=binlog");
+            assertThat(snapshot(original))
+                    .containsEntry("read_only", "ON")
+                    .containsEntry("arbiter.cnf", "read_only=ON");
+            assertThat(successor.queryAsRoot("SELECT COUNT(*) FROM app.ticks"))
+                    .as("runs of an event whose scheduler was off")
+                    .isEqualTo("0");
             assertNothingLost(writer, successor);
         }
     }
@@ -152,11 +191,14 @@ class SqlAdoptionIT {
     }
 
     /** Starts three servers that replicate by file and position, with their own account. */
-    private void startGroup(String name, int number, Engine engine, Function<ServerSpec, SqlServer> factory, List<String> settings) throws Exception {
+    private void startGroup(
+            String name, int number, Engine engine, Function<ServerSpec, SqlServer> factory, List<String> settings)
+            throws Exception {
         group = name;
         mysql = engine == Engine.MYSQL;
         for (int i = 1; i <= settings.size(); i++) {
-            SqlServer server = factory.apply(ServerSpec.of(name + "-" + i, new HostPort("127.0." + (100 + number) + "." + i, 13_306), i, RESOURCES.workDir()));
+            SqlServer server = factory.apply(ServerSpec.of(
+                    name + "-" + i, new HostPort("127.0." + (100 + number) + "." + i, 13_306), i, RESOURCES.workDir()));
             servers.add(server);
             server.initialize();
             Path config = server.dataDir().resolveSibling("server.cnf");
@@ -168,27 +210,43 @@ class SqlAdoptionIT {
             Files.write(config, lines);
             server.start();
             cluster.agents().configure(name, i, server, engine);
-            Files.writeString(cluster.agents().configFile(server.name()),
-                    "  manage-events: true\n  configure-command: \"(echo '[mysqld]'; cat) > " + arbiterConfig(server) + "\"\n", StandardOpenOption.APPEND);
+            Files.writeString(
+                    cluster.agents().configFile(server.name()),
+                    "  manage-events: true\n  configure-command: \"(echo '[mysqld]'; cat) > " + arbiterConfig(server)
+                            + "\"\n",
+                    StandardOpenOption.APPEND);
         }
         for (SqlServer server : servers) {
             server.awaitReady(TIMEOUT);
         }
         // The privileges that 'ha-agent join' grants, for the testkit's accounts.
-        primary().executeAsRoot(SqlAccounts.create(mysql ? SqlDialect.MYSQL : SqlDialect.MARIADB, primary().queryAsRoot("SELECT @@version"),
-                        new Credentials(TestAccount.AGENT.user(), "unused"), new Credentials(TestAccount.REPLICATION.user(), "unused"))
-                .stream().filter(sql -> sql.startsWith("GRANT")).map(sql -> sql.replace("localhost", "%")).toArray(String[]::new));
-        primary().executeAsRoot(
-                "CREATE USER own IDENTIFIED BY 'own-secret'",
-                "GRANT REPLICATION SLAVE ON *.* TO own",
-                "CREATE TABLE app.ticks (id BIGINT AUTO_INCREMENT PRIMARY KEY)",
-                "CREATE EVENT app.dormant ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM app.writes",
-                "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.ticks VALUES ()");
+        primary()
+                .executeAsRoot(SqlAccounts.create(
+                                mysql ? SqlDialect.MYSQL : SqlDialect.MARIADB,
+                                primary().queryAsRoot("SELECT @@version"),
+                                new Credentials(TestAccount.AGENT.user(), "unused"),
+                                new Credentials(TestAccount.REPLICATION.user(), "unused"))
+                        .stream()
+                        .filter(sql -> sql.startsWith("GRANT"))
+                        .map(sql -> sql.replace("localhost", "%"))
+                        .toArray(String[]::new));
+        primary()
+                .executeAsRoot(
+                        "CREATE USER own IDENTIFIED BY 'own-secret'",
+                        "GRANT REPLICATION SLAVE ON *.* TO own",
+                        "CREATE TABLE app.ticks (id BIGINT AUTO_INCREMENT PRIMARY KEY)",
+                        "CREATE EVENT app.dormant ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM app.writes",
+                        "CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.ticks VALUES ()");
         for (SqlServer replica : servers.subList(1, servers.size())) {
-            replica.executeAsRoot("CHANGE MASTER TO MASTER_HOST='" + primary().address().host() + "', MASTER_PORT=" + primary().address().port()
-                    + ", MASTER_USER='own', MASTER_PASSWORD='own-secret', MASTER_LOG_FILE='orders-bin.000001', MASTER_LOG_POS=4, "
-                    + (mysql ? "MASTER_SSL=1" : "MASTER_USE_GTID=no"), "START REPLICA");
-            Polling.await(replica + " has the events", TIMEOUT).until(() -> replica.queryAsRoot("SELECT COUNT(*) FROM information_schema.EVENTS").equals("2"));
+            replica.executeAsRoot(
+                    "CHANGE MASTER TO MASTER_HOST='" + primary().address().host() + "', MASTER_PORT="
+                            + primary().address().port()
+                            + ", MASTER_USER='own', MASTER_PASSWORD='own-secret', MASTER_LOG_FILE='orders-bin.000001', MASTER_LOG_POS=4, "
+                            + (mysql ? "MASTER_SSL=1" : "MASTER_USE_GTID=no"),
+                    "START REPLICA");
+            Polling.await(replica + " has the events", TIMEOUT)
+                    .until(() -> replica.queryAsRoot("SELECT COUNT(*) FROM information_schema.EVENTS")
+                            .equals("2"));
         }
     }
 
@@ -200,7 +258,13 @@ class SqlAdoptionIT {
         for (SqlServer server : servers) {
             cluster.agent(server.name()).start();
         }
-        cluster.api().await(group, "is observed", TIMEOUT, view -> view.members().size() == 3 && view.primary().equals(primary().name()));
+        cluster.api()
+                .await(
+                        group,
+                        "is observed",
+                        TIMEOUT,
+                        view -> view.members().size() == 3
+                                && view.primary().equals(primary().name()));
         StickyWriter writer = new StickyWriter();
         writer.awaitWrite();
         return writer;
@@ -208,27 +272,44 @@ class SqlAdoptionIT {
 
     private void transition(String command, StickyWriter writer, String... options) throws Exception {
         writer.maxGapMillis.set(0);
-        CommandOutput output = HactlRunner.capture(cluster, Stream.concat(Stream.of(command, group, "--yes"), Stream.of(options)).toArray(String[]::new));
+        CommandOutput output = HactlRunner.capture(
+                cluster,
+                Stream.concat(Stream.of(command, group, "--yes"), Stream.of(options))
+                        .toArray(String[]::new));
         assertThat(output.exitCode()).as(output.toString()).isZero();
         writer.awaitWrite();
         System.out.println("longest write gap of " + command + ": " + writer.maxGapMillis + " ms");
     }
 
     private SqlServer awaitSteady() {
-        String name = cluster.api().await(group, "has three healthy members", TIMEOUT, view -> ArbiterApi.isRecovered(view, 3)).primary();
-        return servers.stream().filter(server -> server.name().equals(name)).findFirst().orElseThrow();
+        String name = cluster.api()
+                .await(group, "has three healthy members", TIMEOUT, view -> ArbiterApi.isRecovered(view, 3))
+                .primary();
+        return servers.stream()
+                .filter(server -> server.name().equals(name))
+                .findFirst()
+                .orElseThrow();
     }
 
     private void failOver(StickyWriter writer) throws Exception {
         SqlServer failed = awaitSteady();
         awaitTick(failed);
-        Polling.await("the checks pass", TIMEOUT).untilAsserted(() -> assertThat(HactlRunner.capture(cluster, "check", group).out()).containsPattern(group + " +ok"));
+        Polling.await("the checks pass", TIMEOUT)
+                .untilAsserted(() -> assertThat(
+                                HactlRunner.capture(cluster, "check", group).out())
+                        .containsPattern(group + " +ok"));
         // Without a commit in flight, so that the server can rejoin without a rebuild.
-        try (Connection root = failed.connectAsRoot(); Statement statement = root.createStatement()) {
+        try (Connection root = failed.connectAsRoot();
+                Statement statement = root.createStatement()) {
             statement.execute("LOCK TABLES app.writes READ, app.ticks READ");
             failed.kill9();
         }
-        cluster.api().await(group, "has failed over", TIMEOUT, view -> !view.primary().equals(failed.name()));
+        cluster.api()
+                .await(
+                        group,
+                        "has failed over",
+                        TIMEOUT,
+                        view -> !view.primary().equals(failed.name()));
         failed.restart();
         SqlServer successor = awaitSteady();
         writer.awaitWrite();
@@ -238,7 +319,8 @@ class SqlAdoptionIT {
     private static void awaitTick(SqlServer server) throws SQLException {
         String query = "SELECT COUNT(*) FROM app.ticks";
         String before = server.queryAsRoot(query);
-        Polling.await("the event runs on " + server, TIMEOUT).until(() -> !server.queryAsRoot(query).equals(before));
+        Polling.await("the event runs on " + server, TIMEOUT)
+                .until(() -> !server.queryAsRoot(query).equals(before));
     }
 
     private void assertRestored(List<Map<String, String>> before) throws Exception {
@@ -249,7 +331,8 @@ class SqlAdoptionIT {
             assertThat(changed).as("changes of " + servers.get(i)).isEmpty();
             assertThat(after.get(i)).hasSameSizeAs(before.get(i));
             Path data = servers.get(i).dataDir();
-            Polling.await("the agent's files are gone", TIMEOUT).untilAsserted(() -> assertThat(data).isDirectoryNotContaining("glob:**/.ha-arbiter*"));
+            Polling.await("the agent's files are gone", TIMEOUT)
+                    .untilAsserted(() -> assertThat(data).isDirectoryNotContaining("glob:**/.ha-arbiter*"));
         }
         awaitTick(primary());
     }
@@ -258,26 +341,35 @@ class SqlAdoptionIT {
         assertThat(servers.get(writer.target)).isSameAs(primary);
         writer.close();
         for (SqlServer server : servers) {
-            Polling.await(server + " has every write", TIMEOUT).until(() -> server.queryAsRoot("SELECT COUNT(*) FROM app.writes WHERE id IN (" + String.join(",", writer.acknowledged) + ")").equals(String.valueOf(writer.acknowledged.size())));
+            Polling.await(server + " has every write", TIMEOUT)
+                    .until(() -> server.queryAsRoot("SELECT COUNT(*) FROM app.writes WHERE id IN ("
+                                    + String.join(",", writer.acknowledged) + ")")
+                            .equals(String.valueOf(writer.acknowledged.size())));
         }
     }
 
     private List<Map<String, String>> snapshots() {
         return servers.stream()
                 .map(server -> Polling.await(server + " is not connecting", TIMEOUT)
-                        .until(() -> snapshot(server), values -> !values.containsValue("Connecting") && !values.containsValue("Preparing")))
+                        .until(
+                                () -> snapshot(server),
+                                values -> !values.containsValue("Connecting") && !values.containsValue("Preparing")))
                 .toList();
     }
 
     /** The server's variables, plugins, channel options and installed configuration. */
     private Map<String, String> snapshot(SqlServer server) throws SQLException, IOException {
         Map<String, String> values = new TreeMap<>();
-        values.put("arbiter.cnf", Files.readString(arbiterConfig(server)).replace("[mysqld]", "").strip());
+        values.put(
+                "arbiter.cnf",
+                Files.readString(arbiterConfig(server)).replace("[mysqld]", "").strip());
         List<String> queries = new ArrayList<>(List.of("SHOW GLOBAL VARIABLES", "SHOW PLUGINS"));
         if (mysql) {
-            queries.add("SELECT CONCAT('persisted ', VARIABLE_NAME), VARIABLE_VALUE FROM performance_schema.persisted_variables");
+            queries.add(
+                    "SELECT CONCAT('persisted ', VARIABLE_NAME), VARIABLE_VALUE FROM performance_schema.persisted_variables");
         }
-        try (Connection root = server.connectAsRoot(); Statement statement = root.createStatement()) {
+        try (Connection root = server.connectAsRoot();
+                Statement statement = root.createStatement()) {
             for (String query : queries) {
                 try (ResultSet rows = statement.executeQuery(query)) {
                     while (rows.next()) {
@@ -288,7 +380,9 @@ class SqlAdoptionIT {
             try (ResultSet status = statement.executeQuery(mysql ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS")) {
                 int columns = status.next() ? status.getMetaData().getColumnCount() : 0;
                 for (int i = 1; i <= columns; i++) {
-                    if (CHANNEL_OPTION.matcher(status.getMetaData().getColumnLabel(i)).matches()) {
+                    if (CHANNEL_OPTION
+                            .matcher(status.getMetaData().getColumnLabel(i))
+                            .matches()) {
                         values.put(status.getMetaData().getColumnLabel(i), status.getString(i));
                     }
                 }
@@ -311,7 +405,8 @@ class SqlAdoptionIT {
 
         private void write() {
             String id = String.valueOf(nextId++);
-            try (Connection connection = Jdbc.connect(servers.get(target).url(TestAccount.APPLICATION)); Statement statement = connection.createStatement()) {
+            try (Connection connection = Jdbc.connect(servers.get(target).url(TestAccount.APPLICATION));
+                    Statement statement = connection.createStatement()) {
                 statement.execute("INSERT INTO app.writes VALUES (" + id + ")");
                 long now = System.nanoTime();
                 maxGapMillis.accumulateAndGet((now - lastNanos) / 1_000_000, Math::max);

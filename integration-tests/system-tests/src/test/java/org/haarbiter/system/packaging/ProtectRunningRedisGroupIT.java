@@ -24,7 +24,8 @@ class ProtectRunningRedisGroupIT {
     private static final long MAX_GAP_MILLIS = 1_000;
     private static final String REDIS = "REDISCLI_AUTH=" + TutorialRedisClientMain.PASSWORD + " redis-cli ";
     private static final String SENTINEL = "redis-cli -p 26379 SENTINEL ";
-    private static final String PRIMARY_AT_MASTER = "redis-cli -h 10.0.1.23 -p 7601 SENTINEL GET-MASTER-ADDR-BY-NAME cache";
+    private static final String PRIMARY_AT_MASTER =
+            "redis-cli -h 10.0.1.23 -p 7601 SENTINEL GET-MASTER-ADDR-BY-NAME cache";
 
     /** Debian's files, with only what a group with a password needs. Each Sentinel gets a setting of its own. */
     private static final String FIXTURE = """
@@ -42,13 +43,16 @@ class ProtectRunningRedisGroupIT {
     @Test
     void underSentinel() throws Exception {
         RootPrivileges.assumeMounts("boot systemd containers");
-        assumeTrue(Files.exists(Path.of("/etc/redis/sentinel.conf")), "needs Debian's redis-sentinel: run scripts/install-servers.sh systemd");
+        assumeTrue(
+                Files.exists(Path.of("/etc/redis/sentinel.conf")),
+                "needs Debian's redis-sentinel: run scripts/install-servers.sh systemd");
         Path workDir = WorkDirectories.create("ha-arbiter-tutorial-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         try (TutorialHosts hosts = new TutorialHosts(workDir, "protect-redis.md")) {
             TutorialRun run = new TutorialRun(hosts, workDir.resolve("writes.txt"));
             run.startGroup();
-            Process client = hosts.startClient(TutorialRedisClientMain.class, run.writes, workDir.resolve("client.log"));
+            Process client =
+                    hosts.startClient(TutorialRedisClientMain.class, run.writes, workDir.resolve("client.log"));
             try {
                 run.followTutorial();
             } finally {
@@ -78,7 +82,8 @@ class ProtectRunningRedisGroupIT {
         }
 
         private void awaitSentinels() throws Exception {
-            hosts.onAll(n -> hosts.await(n, SENTINEL + "MASTER cache | xargs | grep 'flags master .*num-slaves 2 num-other-sentinels 2'"));
+            hosts.onAll(n -> hosts.await(
+                    n, SENTINEL + "MASTER cache | xargs | grep 'flags master .*num-slaves 2 num-other-sentinels 2'"));
         }
 
         void followTutorial() throws Exception {
@@ -86,7 +91,8 @@ class ProtectRunningRedisGroupIT {
             checkWrites("start", Long.MAX_VALUE);
 
             hosts.next("apt install", "y");
-            softly.assertThat(hosts.next("hactl inspect", TutorialRedisClientMain.PASSWORD, 8)).contains("repl-backlog-size", "Sentinel");
+            softly.assertThat(hosts.next("hactl inspect", TutorialRedisClientMain.PASSWORD, 8))
+                    .contains("repl-backlog-size", "Sentinel");
             hosts.next("ha-master init", "");
             hosts.next("ha-agent join", "");
             hosts.await(3, PRIMARY_AT_MASTER + " | grep 10.0.1.21");
@@ -101,7 +107,8 @@ class ProtectRunningRedisGroupIT {
             checkWrites("adopt", MAX_GAP_MILLIS);
             String status = hosts.host(3).run("hactl check").combined();
             System.out.println(status);
-            softly.assertThat(status).doesNotContain("REDIS_SENTINEL_ATTACHED", "STARTS_WRITABLE", "UNSAFE_SERVER_SETTING");
+            softly.assertThat(status)
+                    .doesNotContain("REDIS_SENTINEL_ATTACHED", "STARTS_WRITABLE", "UNSAFE_SERVER_SETTING");
 
             run(1, "systemctl kill --signal=KILL redis-server");
             checkWrites("failover", 10_000);
@@ -113,7 +120,8 @@ class ProtectRunningRedisGroupIT {
             checkWrites("release", MAX_GAP_MILLIS);
             awaitSentinels();
             softly.assertThat(settings()).as("settings after the release").containsExactlyElementsOf(settings);
-            softly.assertThat(collect("md5sum /etc/redis/redis.conf; stat -c '%U %G %a' /etc/redis/redis.conf")).isEqualTo(files);
+            softly.assertThat(collect("md5sum /etc/redis/redis.conf; stat -c '%U %G %a' /etc/redis/redis.conf"))
+                    .isEqualTo(files);
             failOverBySentinelAndLeave();
             softly.assertAll();
         }
@@ -121,7 +129,8 @@ class ProtectRunningRedisGroupIT {
         private void failOverBySentinelAndLeave() throws Exception {
             run(1, "systemctl stop redis-server");
             hosts.await(3, PRIMARY_AT_MASTER + " | grep '10.0.1.2[23]'");
-            hosts.await(3, "[ \"$(" + PRIMARY_AT_MASTER + ")\" = \"$(" + SENTINEL + "GET-MASTER-ADDR-BY-NAME cache)\" ]");
+            hosts.await(
+                    3, "[ \"$(" + PRIMARY_AT_MASTER + ")\" = \"$(" + SENTINEL + "GET-MASTER-ADDR-BY-NAME cache)\" ]");
             awaitWrites();
             run(1, "systemctl start redis-server");
             hosts.onAll(n -> run(n, "ha-agent leave"));
@@ -133,14 +142,20 @@ class ProtectRunningRedisGroupIT {
         /** Checks the gaps since the last call, and that all members have every acknowledged write. */
         private void checkWrites(String step, long maxGapMillis) throws Exception {
             List<String[]> rows = awaitWrites();
-            long longest = rows.stream().skip(checkedWrites).mapToLong(row -> Long.parseLong(row[1])).max().orElseThrow();
+            long longest = rows.stream()
+                    .skip(checkedWrites)
+                    .mapToLong(row -> Long.parseLong(row[1]))
+                    .max()
+                    .orElseThrow();
             checkedWrites = rows.size();
             System.out.println(step + ": " + rows.size() + " writes so far; longest gap " + longest + " ms");
             softly.assertThat(longest).as("longest gap in ms during: " + step).isLessThanOrEqualTo(maxGapMillis);
             for (int n : TutorialHosts.ALL) {
                 hosts.await(n, REDIS + "SISMEMBER writes " + rows.get(rows.size() - 1)[0] + " | grep -x 1");
                 Set<String> stored = run(n, REDIS + "SMEMBERS writes").lines().collect(Collectors.toSet());
-                assertThat(rows.stream().map(row -> row[0]).filter(id -> !stored.contains(id))).as("writes missing on db-" + n).isEmpty();
+                assertThat(rows.stream().map(row -> row[0]).filter(id -> !stored.contains(id)))
+                        .as("writes missing on db-" + n)
+                        .isEmpty();
             }
         }
 
@@ -153,12 +168,17 @@ class ProtectRunningRedisGroupIT {
 
         private List<String[]> acknowledged() throws IOException {
             String text = Files.readString(writes);
-            return text.substring(0, text.lastIndexOf('\n') + 1).lines().map(line -> line.split(" ", -1)).toList();
+            return text.substring(0, text.lastIndexOf('\n') + 1)
+                    .lines()
+                    .map(line -> line.split(" ", -1))
+                    .toList();
         }
 
         /** Every setting of the servers, including their roles, and the Sentinels' configuration of the group. */
         private List<String> settings() throws Exception {
-            return collect(REDIS + "CONFIG GET '*' | paste - - | sort; grep -i '^sentinel .* cache ' /etc/redis/sentinel.conf | sort");
+            return collect(
+                    REDIS
+                            + "CONFIG GET '*' | paste - - | sort; grep -i '^sentinel .* cache ' /etc/redis/sentinel.conf | sort");
         }
 
         private List<String> collect(String script) throws Exception {

@@ -29,7 +29,8 @@ class ProtectRunningSqlGroupIT {
     private static final long MAX_GAP_MILLIS = 1_000;
 
     /** These variables are replication positions, not settings. */
-    private static final String POSITIONS = "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned'";
+    private static final String POSITIONS =
+            "'gtid_binlog_pos', 'gtid_binlog_state', 'gtid_current_pos', 'gtid_slave_pos', 'gtid_executed', 'gtid_purged', 'gtid_owned'";
 
     @Test
     void mariadb() throws Exception {
@@ -38,7 +39,14 @@ class ProtectRunningSqlGroupIT {
 
     @Test
     void mysql80() throws Exception {
-        execute("mysql", "--bind-ro=" + MysqlVersions.assume80().path().toRealPath().resolve("../..").normalize() + ":/opt/mysql");
+        execute(
+                "mysql",
+                "--bind-ro="
+                        + MysqlVersions.assume80()
+                                .path()
+                                .toRealPath()
+                                .resolve("../..")
+                                .normalize() + ":/opt/mysql");
     }
 
     private static void execute(String engine, String... options) throws Exception {
@@ -136,13 +144,22 @@ class ProtectRunningSqlGroupIT {
             hosts.next("ha-agent join", "");
             assertThat(run(2, JOIN + token)).contains("from an earlier join");
             for (int n : TutorialHosts.ALL) {
-                assertThat(run(n, "cat /var/lib/mysql/orders-bin.0* | grep -ac ha_agent || true")).as("binary log entries").isEqualTo("0\n");
+                assertThat(run(n, "cat /var/lib/mysql/orders-bin.0* | grep -ac ha_agent || true"))
+                        .as("binary log entries")
+                        .isEqualTo("0\n");
             }
             for (String port : List.of("10.0.1.23:7201", "10.0.1.23:7301", "10.0.1.21:7401")) {
-                assertThat(hosts.host(1).run("openssl s_client -CAfile /var/lib/ha-arbiter/agent-orders/tls/ca.crt -connect " + port).out())
-                        .as("TLS at " + port).contains("BEGIN CERTIFICATE", "Verification: OK");
+                assertThat(hosts.host(1)
+                                .run("openssl s_client -CAfile /var/lib/ha-arbiter/agent-orders/tls/ca.crt -connect "
+                                        + port)
+                                .out())
+                        .as("TLS at " + port)
+                        .contains("BEGIN CERTIFICATE", "Verification: OK");
             }
-            assertThat(hosts.host(1).run("runuser -u nobody -- ha-agent helper orders stop").err()).contains("Permission denied");
+            assertThat(hosts.host(1)
+                            .run("runuser -u nobody -- ha-agent helper orders stop")
+                            .err())
+                    .contains("Permission denied");
         }
 
         private void failOverAndRebuild() throws Exception {
@@ -165,14 +182,25 @@ class ProtectRunningSqlGroupIT {
         private void checkWrites(String step, long maxGapMillis) throws Exception {
             List<String[]> rows = awaitWrites();
             String[] longest = rows.subList(checkedWrites, rows.size()).stream()
-                    .max(Comparator.comparingLong(row -> Long.parseLong(row[1]))).orElseThrow();
+                    .max(Comparator.comparingLong(row -> Long.parseLong(row[1])))
+                    .orElseThrow();
             checkedWrites = rows.size();
-            System.out.println(step + ": " + rows.size() + " writes so far; longest gap " + longest[1] + " ms, until " + longest[3]);
-            softly.assertThat(Long.parseLong(longest[1])).as("longest gap in ms during: " + step).isLessThanOrEqualTo(maxGapMillis);
+            System.out.println(step + ": " + rows.size() + " writes so far; longest gap " + longest[1] + " ms, until "
+                    + longest[3]);
+            softly.assertThat(Long.parseLong(longest[1]))
+                    .as("longest gap in ms during: " + step)
+                    .isLessThanOrEqualTo(maxGapMillis);
             for (int n : step.equals("failover") ? List.of(primary()) : TutorialHosts.ALL) {
-                hosts.await(n, "mariadb -e 'SELECT id FROM shop.orders WHERE id=" + rows.get(rows.size() - 1)[0] + "' | grep id");
-                Set<String> stored = run(n, "mariadb -Ne 'SELECT id FROM shop.orders'").lines().collect(Collectors.toSet());
-                assertThat(rows.stream().map(row -> row[0]).filter(id -> !stored.contains(id))).as("writes missing on db-" + n).isEmpty();
+                hosts.await(
+                        n,
+                        "mariadb -e 'SELECT id FROM shop.orders WHERE id=" + rows.get(rows.size() - 1)[0]
+                                + "' | grep id");
+                Set<String> stored = run(n, "mariadb -Ne 'SELECT id FROM shop.orders'")
+                        .lines()
+                        .collect(Collectors.toSet());
+                assertThat(rows.stream().map(row -> row[0]).filter(id -> !stored.contains(id)))
+                        .as("writes missing on db-" + n)
+                        .isEmpty();
             }
         }
 
@@ -186,25 +214,32 @@ class ProtectRunningSqlGroupIT {
 
         private List<String[]> acknowledged() throws IOException {
             String text = Files.readString(writes);
-            return text.substring(0, text.lastIndexOf('\n') + 1).lines().map(line -> line.split(" ", -1)).toList();
+            return text.substring(0, text.lastIndexOf('\n') + 1)
+                    .lines()
+                    .map(line -> line.split(" ", -1))
+                    .toList();
         }
 
         /** The host that acknowledged the latest write. */
         private int primary() throws IOException {
             List<String[]> rows = acknowledged();
             String address = rows.get(rows.size() - 1)[2];
-            return TutorialHosts.ALL.stream().filter(n -> TutorialHosts.address(n).equals(address)).findFirst().orElseThrow();
+            return TutorialHosts.ALL.stream()
+                    .filter(n -> TutorialHosts.address(n).equals(address))
+                    .findFirst()
+                    .orElseThrow();
         }
 
         private List<String> serverSettings() throws Exception {
-            return collect("mariadb -Ne \"SHOW GLOBAL VARIABLES WHERE Variable_name NOT IN (" + POSITIONS + "); SHOW PLUGINS\""
-                    + " && find /etc/mysql -type f -exec md5sum {} +");
+            return collect("mariadb -Ne \"SHOW GLOBAL VARIABLES WHERE Variable_name NOT IN (" + POSITIONS
+                    + "); SHOW PLUGINS\"" + " && find /etc/mysql -type f -exec md5sum {} +");
         }
 
         /** Omits the replication account, which stays while replication uses it. */
         private List<String> footprint() throws Exception {
-            return collect("mariadb -Ne \"SELECT User, Host FROM mysql.user WHERE User != 'ha_repl'\" && find /etc /var/lib/mysql ! -type d"
-                    + " | sed -nE '/ha-agent@|ha-helper|agent-orders|joined|ha-arbiter-stop|\\.ha-arbiter/p'");
+            return collect(
+                    "mariadb -Ne \"SELECT User, Host FROM mysql.user WHERE User != 'ha_repl'\" && find /etc /var/lib/mysql ! -type d"
+                            + " | sed -nE '/ha-agent@|ha-helper|agent-orders|joined|ha-arbiter-stop|\\.ha-arbiter/p'");
         }
 
         private List<String> collect(String script) throws Exception {
@@ -217,8 +252,12 @@ class ProtectRunningSqlGroupIT {
 
         private void assertUnchanged(String what, List<String> before, List<String> after) {
             List<String> differences = Stream.concat(
-                            before.stream().filter(line -> !after.contains(line)).map(line -> "before: " + line),
-                            after.stream().filter(line -> !before.contains(line)).map(line -> "after: " + line))
+                            before.stream()
+                                    .filter(line -> !after.contains(line))
+                                    .map(line -> "before: " + line),
+                            after.stream()
+                                    .filter(line -> !before.contains(line))
+                                    .map(line -> "after: " + line))
                     .toList();
             differences.forEach(System.out::println);
             softly.assertThat(differences).as(what).isEmpty();

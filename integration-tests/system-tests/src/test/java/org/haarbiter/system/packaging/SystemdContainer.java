@@ -183,7 +183,17 @@ final class SystemdContainer implements AutoCloseable {
     /** Links this container to another, with a new network interface in each. */
     void connect(String name, SystemdContainer peer, String peerName) throws IOException, InterruptedException {
         CommandOutput result = CommandOutput.run(inNetwork(
-                "ip", "link", "add", name, "type", "veth", "peer", "name", peerName, "netns", Long.toString(peer.initPid)));
+                "ip",
+                "link",
+                "add",
+                name,
+                "type",
+                "veth",
+                "peer",
+                "name",
+                peerName,
+                "netns",
+                Long.toString(peer.initPid)));
         assertThat(result.exitCode()).as(result.combined()).isZero();
     }
 
@@ -203,7 +213,10 @@ final class SystemdContainer implements AutoCloseable {
             PackageRoot.runChecked("umount", "--lazy", tmpfs.toString());
             for (Path group : controlGroups) {
                 Polling.await("the processes of " + group + " have exited", TIMEOUT)
-                        .until(() -> CommandOutput.run(new ProcessBuilder("find", group.toString(), "-type", "d", "-delete")).exitCode() == 0);
+                        .until(() ->
+                                CommandOutput.run(new ProcessBuilder("find", group.toString(), "-type", "d", "-delete"))
+                                                .exitCode()
+                                        == 0);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

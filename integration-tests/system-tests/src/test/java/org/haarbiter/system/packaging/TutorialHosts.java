@@ -45,7 +45,9 @@ final class TutorialHosts implements AutoCloseable {
     TutorialHosts(Path workDir, String tutorial, String... options) throws Exception {
         this.workDir = workDir;
         this.blocks = BLOCK.matcher(Files.readString(Checkout.root().resolve("docs/tutorials/" + tutorial)))
-                .results().map(block -> block.group(1)).toList();
+                .results()
+                .map(block -> block.group(1))
+                .toList();
         try {
             for (int n : ALL) {
                 hosts.add(new SystemdContainer(workDir.resolve("db-" + n), options));
@@ -63,7 +65,8 @@ final class TutorialHosts implements AutoCloseable {
                 host(3).runChecked("ip link set db" + n + " master eth0 up");
             }
             for (int n : ALL) {
-                host(n).runChecked("ip address add " + address(n) + "/24 dev eth0 && ip link set eth0 up && ip route add default dev eth0");
+                host(n).runChecked("ip address add " + address(n)
+                        + "/24 dev eth0 && ip link set eth0 up && ip route add default dev eth0");
             }
         } catch (Exception | AssertionError e) {
             close();
@@ -113,12 +116,17 @@ final class TutorialHosts implements AutoCloseable {
         List<String> lines = blocks.get(executed++).lines().toList();
         assertThat(lines).hasSize(2);
         String command = lines.get(1);
-        assertThat(command).as("one command that writes no file").startsWith(prefix).doesNotContainPattern("[;&|<>`$]");
+        assertThat(command)
+                .as("one command that writes no file")
+                .startsWith(prefix)
+                .doesNotContainPattern("[;&|<>`$]");
         StringBuilder output = new StringBuilder();
         for (int n : ALL) {
             if (lines.get(0).contains("db-" + n)) {
-                ProcessBuilder terminal = host(n).command("cd /srv; echo \"$TYPED\" | script -qec \"timeout --foreground 400 $COMMAND\" /dev/null");
-                terminal.environment().putAll(Map.of("TYPED", typed, "COMMAND", command.replace("TOKEN", token), "TERM", "dumb"));
+                ProcessBuilder terminal = host(n).command(
+                                "cd /srv; echo \"$TYPED\" | script -qec \"timeout --foreground 400 $COMMAND\" /dev/null");
+                terminal.environment()
+                        .putAll(Map.of("TYPED", typed, "COMMAND", command.replace("TOKEN", token), "TERM", "dumb"));
                 System.out.println(Instant.now() + " db-" + n + "# " + command);
                 CommandOutput result = CommandOutput.run(terminal);
                 System.out.println(result.combined());
@@ -138,7 +146,8 @@ final class TutorialHosts implements AutoCloseable {
     /** Checks that every command of the tutorial was run, and that it has at most six distinct ones. */
     void assertCompleted() {
         assertThat(blocks).hasSize(executed);
-        assertThat(blocks.stream().map(block -> block.lines().toList().get(1)).distinct()).hasSizeLessThanOrEqualTo(6);
+        assertThat(blocks.stream().map(block -> block.lines().toList().get(1)).distinct())
+                .hasSizeLessThanOrEqualTo(6);
     }
 
     /** Waits until a script succeeds on a host. */
@@ -151,10 +160,16 @@ final class TutorialHosts implements AutoCloseable {
     /** Starts a class of the tests in the hosts' network. The caller stops it. */
     Process startClient(Class<?> main, Path output, Path errors) throws IOException {
         return host(3).inNetwork(
-                        "setsid", System.getProperty("java.home") + "/bin/java",
+                        "setsid",
+                        System.getProperty("java.home") + "/bin/java",
                         // This network has no DNS server, so a lookup would take seconds.
-                        "-Djdk.net.hosts.file=" + host(3).resolve("etc/hosts"), "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-                        "-cp", System.getProperty("java.class.path"), main.getName())
+                        "-Djdk.net.hosts.file=" + host(3).resolve("etc/hosts"),
+                        "-Xmx64m",
+                        "-XX:+UseSerialGC",
+                        "-XX:TieredStopAtLevel=1",
+                        "-cp",
+                        System.getProperty("java.class.path"),
+                        main.getName())
                 .redirectOutput(output.toFile())
                 .redirectError(errors.toFile())
                 .start();
@@ -167,7 +182,9 @@ final class TutorialHosts implements AutoCloseable {
             for (int n = 1; n <= hosts.size(); n++) {
                 host(n).command("journalctl --no-pager --output=short-precise")
                         .redirectOutput(workDir.resolve("db-" + n + ".log").toFile())
-                        .start().onExit().join();
+                        .start()
+                        .onExit()
+                        .join();
             }
         } finally {
             hosts.forEach(SystemdContainer::close);

@@ -28,18 +28,24 @@ public final class TutorialSqlClientMain {
         // Checks continuously, as a load balancer does.
         AtomicReference<String> latest = new AtomicReference<>(TutorialHosts.address(1));
         Executors.newSingleThreadScheduledExecutor()
-                .scheduleWithFixedDelay(() -> latest.set(findPrimary(Objects.requireNonNull(latest.get()))), 0, 100, TimeUnit.MILLISECONDS);
+                .scheduleWithFixedDelay(
+                        () -> latest.set(findPrimary(Objects.requireNonNull(latest.get()))),
+                        0,
+                        100,
+                        TimeUnit.MILLISECONDS);
         long id = 0;
         long lastNanos = 0;
         while (true) {
             String primary = latest.get();
-            String url = "jdbc:mysql://" + primary + "/shop?openTelemetry=DISABLED&sslMode=DISABLED&allowPublicKeyRetrieval=true&connectTimeout=1000&socketTimeout=30000";
+            String url = "jdbc:mysql://" + primary
+                    + "/shop?openTelemetry=DISABLED&sslMode=DISABLED&allowPublicKeyRetrieval=true&connectTimeout=1000&socketTimeout=30000";
             try (Connection connection = DriverManager.getConnection(url, "app", "App-pass-1");
                     Statement statement = connection.createStatement()) {
                 while (true) {
                     statement.executeUpdate("INSERT INTO orders VALUES (" + ++id + ")");
                     long now = System.nanoTime();
-                    System.out.println(id + " " + (lastNanos == 0 ? 0 : (now - lastNanos) / 1_000_000) + " " + primary + " " + Instant.now());
+                    System.out.println(id + " " + (lastNanos == 0 ? 0 : (now - lastNanos) / 1_000_000) + " " + primary
+                            + " " + Instant.now());
                     lastNanos = now;
                     LockSupport.parkNanos(PAUSE_NANOS);
                 }
@@ -54,7 +60,9 @@ public final class TutorialSqlClientMain {
         for (int host : TutorialHosts.ALL) {
             String address = TutorialHosts.address(host);
             try {
-                HttpURLConnection check = (HttpURLConnection) URI.create("http://" + address + ":9201/primary").toURL().openConnection();
+                HttpURLConnection check = (HttpURLConnection) URI.create("http://" + address + ":9201/primary")
+                        .toURL()
+                        .openConnection();
                 check.setConnectTimeout(250);
                 check.setReadTimeout(250);
                 int status = check.getResponseCode();

@@ -65,7 +65,8 @@ public final class TestMasters {
                     %s""".formatted(
                             i,
                             masterLines,
-                            (spec.masterSettings().contains("adoption:") ? "" : "adoption: automatic\n") + spec.masterSettings(),
+                            (spec.masterSettings().contains("adoption:") ? "" : "adoption: automatic\n")
+                                    + spec.masterSettings(),
                             // Most tests inject repeated faults, and a cooldown would delay each failover.
                             spec.masterSettings().contains("failover-cooldown")
                                     ? ""

@@ -130,8 +130,8 @@ public final class ConfigChecker implements AutoCloseable {
         try {
             slowChecks.runAdvisory(
                     "durability settings",
-                    (session, deadline, found) ->
-                            found.problems().addAll(DurabilityChecks.run(dialect, local.isConfigInstalled(), session, deadline)));
+                    (session, deadline, found) -> found.problems()
+                            .addAll(DurabilityChecks.run(dialect, local.isConfigInstalled(), session, deadline)));
             slowChecks.runAdvisory(
                     "security settings",
                     (session, deadline, found) ->
@@ -192,8 +192,10 @@ public final class ConfigChecker implements AutoCloseable {
                     "tables",
                     (session, deadline, found) -> tables.check(session.run(tables.sql(), deadline), found.problems()));
         }
-        return complete ? tables.addTo(accounts.configSnapshot())
-                .with(ConfigSnapshot.EXTERNAL_CHANNEL, Objects.toString(settings.externalChannel(), "none")) : null;
+        return complete
+                ? tables.addTo(accounts.configSnapshot())
+                        .with(ConfigSnapshot.EXTERNAL_CHANNEL, Objects.toString(settings.externalChannel(), "none"))
+                : null;
     }
 
     private Problem loginRejected(MysqlException e) {

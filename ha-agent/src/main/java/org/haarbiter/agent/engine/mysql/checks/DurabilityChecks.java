@@ -20,24 +20,30 @@ final class DurabilityChecks {
      *
      * @param configInstalled true if the agent has installed the settings that matter only at the next start
      */
-    static List<Problem> run(SqlDialect dialect, boolean configInstalled, MysqlConnection session, long deadline) throws MysqlException {
+    static List<Problem> run(SqlDialect dialect, boolean configInstalled, MysqlConnection session, long deadline)
+            throws MysqlException {
         List<RequiredSetting> settings = RequiredSetting.of(dialect).stream()
                 .filter(setting -> setting.durability() && !(configInstalled && setting.method() == Method.CONFIG_FILE))
                 .toList();
         QueryResult variables = session.run(
-                settings.stream().map(RequiredSetting::name)
-                        .collect(Collectors.joining("','", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('", "')")),
-                deadline).get(0);
+                        settings.stream()
+                                .map(RequiredSetting::name)
+                                .collect(Collectors.joining(
+                                        "','", "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('", "')")),
+                        deadline)
+                .get(0);
         List<Problem> problems = new ArrayList<>();
         settings.forEach(setting -> checkVariable(problems, setting, variables.variable(setting.name())));
-        problems.addAll(switch (dialect) {
-            case MYSQL -> checkMysql(configInstalled, session, deadline);
-            case MARIADB -> checkMariadb(configInstalled, session, deadline);
-        });
+        problems.addAll(
+                switch (dialect) {
+                    case MYSQL -> checkMysql(configInstalled, session, deadline);
+                    case MARIADB -> checkMariadb(configInstalled, session, deadline);
+                });
         return problems;
     }
 
-    private static List<Problem> checkMysql(boolean configInstalled, MysqlConnection session, long deadline) throws MysqlException {
+    private static List<Problem> checkMysql(boolean configInstalled, MysqlConnection session, long deadline)
+            throws MysqlException {
         List<QueryResult> results = session.run(
                 "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.persisted_variables WHERE"
                         + " VARIABLE_NAME IN ('super_read_only','read_only','offline_mode','skip_replica_start');"
@@ -64,7 +70,8 @@ final class DurabilityChecks {
         return problems;
     }
 
-    private static List<Problem> checkMariadb(boolean configInstalled, MysqlConnection session, long deadline) throws MysqlException {
+    private static List<Problem> checkMariadb(boolean configInstalled, MysqlConnection session, long deadline)
+            throws MysqlException {
         List<QueryResult> results = session.run(
                 "SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN FROM information_schema.SYSTEM_VARIABLES WHERE"
                         + " VARIABLE_NAME IN ('READ_ONLY');" + SqlConfigReader.UNPERSISTED_SQL,
@@ -73,7 +80,8 @@ final class DurabilityChecks {
         if (!configInstalled && results.get(0).variable("READ_ONLY").equals("COMPILE-TIME")) {
             problems.add(startsWritable("read_only"));
         }
-        ProblemCollector.addIfAny(problems, SqlConfigReader.unpersistedProblem(results.get(1).text(0, 0)));
+        ProblemCollector.addIfAny(
+                problems, SqlConfigReader.unpersistedProblem(results.get(1).text(0, 0)));
         return problems;
     }
 

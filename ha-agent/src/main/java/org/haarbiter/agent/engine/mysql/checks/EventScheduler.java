@@ -62,7 +62,10 @@ public final class EventScheduler {
     /** Finds out which events run on the primary, and then checks them. */
     public static void check(CheckRunner checks, RunningEvents running) throws MysqlException {
         checks.runAdvisory("running events", (session, deadline, found) -> running.refresh(session, deadline));
-        checks.runAdvisory("events", (session, deadline, found) -> checkEvents(session, running.isManaged() ? running : null, deadline, found));
+        checks.runAdvisory(
+                "events",
+                (session, deadline, found) ->
+                        checkEvents(session, running.isManaged() ? running : null, deadline, found));
     }
 
     /**
@@ -70,13 +73,15 @@ public final class EventScheduler {
      *
      * @param running null if no agent manages the events
      */
-    public static void checkEvents(MysqlConnection session, @Nullable RunningEvents running, long deadline, ProblemCollector found)
+    public static void checkEvents(
+            MysqlConnection session, @Nullable RunningEvents running, long deadline, ProblemCollector found)
             throws MysqlException {
         List<QueryResult> results = session.run("SELECT @@global.read_only;" + REPLICA_DISABLED_SQL, deadline);
         boolean primary = results.get(0).text(0, 0).equals("0") && (running == null || !running.hasSource());
         QueryResult events = results.get(1);
         int[] rows = IntStream.range(0, events.size())
-                .filter(row -> running == null || !running.isKnown(events, row) || (primary && running.runs(events, row)))
+                .filter(row ->
+                        running == null || !running.isKnown(events, row) || (primary && running.runs(events, row)))
                 .toArray();
         if (rows.length == 0) {
             return;
@@ -88,12 +93,13 @@ public final class EventScheduler {
                             + " still disabled on the primary.",
                     "Run: " + enableSql(events, rows[0])));
         } else {
-            found.addProblem(Problem.info(
-                    ProblemCode.EVENTS_NOT_RUNNING,
-                    rows.length + " scheduled event(s) would stay disabled with this server as the primary.",
-                    running == null
-                            ? MANAGE_REMEDY + ", or enable the events manually after each switch."
-                            : "Grant EVENT to the replication account, so that the agent can see which events run on the primary."));
+            found.addProblem(
+                    Problem.info(
+                            ProblemCode.EVENTS_NOT_RUNNING,
+                            rows.length + " scheduled event(s) would stay disabled with this server as the primary.",
+                            running == null
+                                    ? MANAGE_REMEDY + ", or enable the events manually after each switch."
+                                    : "Grant EVENT to the replication account, so that the agent can see which events run on the primary."));
         }
     }
 

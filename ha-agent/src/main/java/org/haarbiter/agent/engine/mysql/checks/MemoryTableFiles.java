@@ -45,7 +45,8 @@ final class MemoryTableFiles {
             }
             byte[] header = in.readNBytes(PARTITION_ENGINE_OFFSET + 1);
             return header.length > PARTITION_ENGINE_OFFSET
-                    && (header[ENGINE_OFFSET] == MEMORY_ENGINE || header[PARTITION_ENGINE_OFFSET] == MEMORY_ENGINE)
+                            && (header[ENGINE_OFFSET] == MEMORY_ENGINE
+                                    || header[PARTITION_ENGINE_OFFSET] == MEMORY_ENGINE)
                     ? name.substring(0, name.length() - ".frm".length())
                     : null;
         } catch (IOException e) {

@@ -52,7 +52,8 @@ public final class MysqlEligibilityChecks {
      * @param hasSource true if the server has a source in its group
      * @param needsScheduler false if the scheduler is known to be off on the primary, so that its events are dormant
      */
-    public static void checkDynamicSettings(CheckRunner checks, String user, boolean hasSource, boolean needsScheduler) throws MysqlException {
+    public static void checkDynamicSettings(CheckRunner checks, String user, boolean hasSource, boolean needsScheduler)
+            throws MysqlException {
         checks.runBlocking(
                 "replication settings",
                 (session, deadline, found) -> checkVariables(session, hasSource, deadline, found));
@@ -169,7 +170,8 @@ public final class MysqlEligibilityChecks {
         List<QueryResult> results = session.run(SCHEDULER_SQL + ";" + Privileges.sql(user), deadline);
         Privileges privileges = new Privileges(results.get(1));
         privileges.check(PROMOTION_PRIVILEGES, SqlDialect.MYSQL.agentPrivileges(), found);
-        String grant = privileges.grantSql(List.of("EVENT", SqlDialect.MYSQL.definerPrivilege(session.serverVersion())));
+        String grant =
+                privileges.grantSql(List.of("EVENT", SqlDialect.MYSQL.definerPrivilege(session.serverVersion())));
         if (!results.get(0).variable("event_scheduler").equals("DISABLED") && !grant.isEmpty()) {
             found.addProblem(Problem.info(
                     ProblemCode.EVENTS_NOT_RUNNING,
@@ -205,8 +207,10 @@ public final class MysqlEligibilityChecks {
             throws MysqlException {
         checks.runBlocking(
                 "binary log filters",
-                (session, deadline, found) ->
-                        checkBinlogFilters(session.run(dialect.binaryLogStatusSql(session.serverVersion()), deadline).get(0), found));
+                (session, deadline, found) -> checkBinlogFilters(
+                        session.run(dialect.binaryLogStatusSql(session.serverVersion()), deadline)
+                                .get(0),
+                        found));
         checks.runBlocking("start options", (session, deadline, found) -> {
             QueryResult variables = session.run(
                             "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only','innodb_force_recovery','"

@@ -58,7 +58,8 @@ final class PeriodicCheckRunner implements CheckRunner, AutoCloseable {
      * @param timeoutNanos the timeout of each check
      * @param problemFactory creates the problem from a check's subject and its failure
      */
-    PeriodicCheckRunner(MysqlSettings settings, long timeoutNanos, BiFunction<String, MysqlException, Problem> problemFactory) {
+    PeriodicCheckRunner(
+            MysqlSettings settings, long timeoutNanos, BiFunction<String, MysqlException, Problem> problemFactory) {
         this.settings = settings;
         this.timeoutNanos = timeoutNanos;
         this.problemFactory = problemFactory;

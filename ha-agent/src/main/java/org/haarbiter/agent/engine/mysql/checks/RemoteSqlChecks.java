@@ -48,32 +48,47 @@ public final class RemoteSqlChecks implements CheckRunner {
      * @throws MysqlException only if the session is lost
      */
     public void run(boolean hasSource) throws MysqlException {
-        runAdvisory("own privileges", (session, deadline, found) -> readPrivileges(session.run("SHOW GRANTS", deadline).get(0)));
+        runAdvisory(
+                "own privileges",
+                (session, deadline, found) ->
+                        readPrivileges(session.run("SHOW GRANTS", deadline).get(0)));
         if (dialect == SqlDialect.MYSQL) {
-            runBlocking("semi-sync plugins", (session, deadline, found) ->
-                    SemiSyncPlugins.of(session.run(SemiSyncPlugins.SQL, deadline).get(0)).check(found));
+            runBlocking(
+                    "semi-sync plugins",
+                    (session, deadline, found) -> SemiSyncPlugins.of(
+                                    session.run(SemiSyncPlugins.SQL, deadline).get(0))
+                            .check(found));
             MysqlEligibilityChecks.checkDynamicSettings(this, AGENT_USER, hasSource, true);
             MysqlEligibilityChecks.checkStaticSettings(this, AGENT_USER);
         } else {
             MariadbEligibilityChecks.checkDynamicSettings(this, hasSource);
             MysqlEligibilityChecks.checkStartOptions(this, "slave_skip_errors", dialect);
         }
-        runAdvisory("durability settings", (session, deadline, found) -> durabilityProblems.addAll(DurabilityChecks.run(dialect, false, session, deadline)));
-        runAdvisory("security settings", (session, deadline, found) -> SecurityChecks.runRemotely(dialect, session, deadline, found.problems()));
+        runAdvisory(
+                "durability settings",
+                (session, deadline, found) ->
+                        durabilityProblems.addAll(DurabilityChecks.run(dialect, false, session, deadline)));
+        runAdvisory(
+                "security settings",
+                (session, deadline, found) -> SecurityChecks.runRemotely(dialect, session, deadline, found.problems()));
         runAdvisory("init_file", (session, deadline, found) -> {
             if (!session.run(InitFileCheck.SQL, deadline).get(0).text(0, 0).isEmpty()) {
                 skipped.add(SkippedCheck.onHost("whether init_file undoes the fence"));
             }
         });
         if (hasAny("EVENT")) {
-            runAdvisory("scheduled events", (session, deadline, found) -> EventScheduler.checkEvents(session, null, deadline, found));
+            runAdvisory(
+                    "scheduled events",
+                    (session, deadline, found) -> EventScheduler.checkEvents(session, null, deadline, found));
         } else {
             skipped.add(new SkippedCheck("scheduled events", "needs EVENT ON *.*, which is not read-only", true));
         }
         checkAccounts();
-        runAdvisory("configuration drift", (session, deadline, found) -> SqlConfigReader.parse(session.run(SqlConfigReader.SQL, deadline))
-                .settings()
-                .forEach((name, value) -> config = config.with(name, value)));
+        runAdvisory(
+                "configuration drift",
+                (session, deadline, found) -> SqlConfigReader.parse(session.run(SqlConfigReader.SQL, deadline))
+                        .settings()
+                        .forEach((name, value) -> config = config.with(name, value)));
         checkTables();
         skipped.add(SkippedCheck.onHost("disks, configuration files, rebuild tools and long-held locks"));
         skipped.add(SkippedCheck.onHost("the agent's account, and replication logins and TLS between the members"));
@@ -99,7 +114,8 @@ public final class RemoteSqlChecks implements CheckRunner {
     }
 
     private boolean hasAny(String... privileges) {
-        return globalPrivileges.contains("ALL PRIVILEGES") || Stream.of(privileges).anyMatch(globalPrivileges::contains);
+        return globalPrivileges.contains("ALL PRIVILEGES")
+                || Stream.of(privileges).anyMatch(globalPrivileges::contains);
     }
 
     private void checkAccounts() throws MysqlException {

@@ -52,12 +52,16 @@ public final class RunningEvents {
         try {
             if (isManaged() && Files.exists(file)) {
                 Map<String, Boolean> loaded = new TreeMap<>();
-                Files.readAllLines(file).forEach(line -> loaded.put(line.replaceFirst("=.*", ""), line.endsWith("=true")));
+                Files.readAllLines(file)
+                        .forEach(line -> loaded.put(line.replaceFirst("=.*", ""), line.endsWith("=true")));
                 running = loaded;
                 stored = loaded;
             }
         } catch (IOException e) {
-            LOG.warn("cannot read {} ({}); no event is enabled until the primary has been seen again", file, e.toString());
+            LOG.warn(
+                    "cannot read {} ({}); no event is enabled until the primary has been seen again",
+                    file,
+                    e.toString());
         }
     }
 
@@ -103,7 +107,8 @@ public final class RunningEvents {
         if (source == null) {
             update(own, false);
         } else if (!own.get(1).isEmpty() || !source.equals(askedSource)) {
-            try (RemoteMysqlConnection remote = local.openRemoteSession(source, local.settings().replication(), System.nanoTime() + SOURCE_TIMEOUT_NANOS)) {
+            try (RemoteMysqlConnection remote = local.openRemoteSession(
+                    source, local.settings().replication(), System.nanoTime() + SOURCE_TIMEOUT_NANOS)) {
                 if (update(remote.run(SQL), true)) {
                     askedSource = source;
                 }
@@ -137,7 +142,11 @@ public final class RunningEvents {
         running = seen;
         if (!seen.equals(stored)) {
             try {
-                DurableFiles.replace(file, seen.entrySet().stream().map(entry -> entry.getKey() + "=" + entry.getValue() + "\n").collect(Collectors.joining()));
+                DurableFiles.replace(
+                        file,
+                        seen.entrySet().stream()
+                                .map(entry -> entry.getKey() + "=" + entry.getValue() + "\n")
+                                .collect(Collectors.joining()));
                 stored = seen;
             } catch (IOException e) {
                 LOG.warn("cannot write {}: {}", file, e.toString());

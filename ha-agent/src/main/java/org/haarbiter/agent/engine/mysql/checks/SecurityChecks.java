@@ -47,15 +47,18 @@ final class SecurityChecks {
 
     private SecurityChecks() {}
 
-    private static @Nullable Problem checkReportedCertificate(MysqlConnection session, SqlDialect dialect, long deadlineNanos)
-            throws MysqlException {
+    private static @Nullable Problem checkReportedCertificate(
+            MysqlConnection session, SqlDialect dialect, long deadlineNanos) throws MysqlException {
         QueryResult status = session.run("SHOW GLOBAL STATUS LIKE 'Ssl_server_not_after'", deadlineNanos)
                 .get(0);
         String notAfter = status.isEmpty() ? "" : status.text(0, 1);
         try {
             Instant expiry = notAfter.isEmpty() ? null : Instant.from(TIME_FORMAT.parse(notAfter.replace("  ", " ")));
             return CertificateExpiry.problem(
-                    expiry, Instant.now(), "Renew ssl_cert, then run: " + (dialect == SqlDialect.MARIADB ? "FLUSH SSL" : "ALTER INSTANCE RELOAD TLS"));
+                    expiry,
+                    Instant.now(),
+                    "Renew ssl_cert, then run: "
+                            + (dialect == SqlDialect.MARIADB ? "FLUSH SSL" : "ALTER INSTANCE RELOAD TLS"));
         } catch (DateTimeParseException e) {
             return Problem.warning(
                     ProblemCode.SERVER_QUERY_FAILED,
@@ -161,15 +164,19 @@ final class SecurityChecks {
 
     private static Problem secureFilePrivUnset() {
         return Problem.warning(
-                    ProblemCode.SECURE_FILE_PRIV_UNSET,
-                    "secure_file_priv is not set, so accounts with the FILE privilege can read the agent's key.",
-                    ProblemCollector.configRemedy("secure_file_priv=/usr/share (or another existing directory)"));
+                ProblemCode.SECURE_FILE_PRIV_UNSET,
+                "secure_file_priv is not set, so accounts with the FILE privilege can read the agent's key.",
+                ProblemCollector.configRemedy("secure_file_priv=/usr/share (or another existing directory)"));
     }
 
     /** The checks that need neither files nor an agent's settings. The session must use TLS if the server offers it. */
-    static void runRemotely(SqlDialect dialect, MysqlConnection session, long deadlineNanos, List<Problem> found) throws MysqlException {
+    static void runRemotely(SqlDialect dialect, MysqlConnection session, long deadlineNanos, List<Problem> found)
+            throws MysqlException {
         ProblemCollector.addIfAny(found, checkReportedCertificate(session, dialect, deadlineNanos));
-        if (session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos).get(0).text(0, 0).isEmpty()) {
+        if (session.run(dialect == SqlDialect.MARIADB ? MARIADB_SQL : MYSQL_SQL, deadlineNanos)
+                .get(0)
+                .text(0, 0)
+                .isEmpty()) {
             // No agent has a key yet.
             found.add(secureFilePrivUnset().withSeverity(Severity.INFO));
         }

@@ -19,7 +19,13 @@ import org.haarbiter.common.model.ServerVersion;
  * @param legacySource true if the loaded source plugin is rpl_semi_sync_master
  * @param legacyReplica true if the loaded replica plugin is rpl_semi_sync_slave
  */
-public record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boolean replicaEnabled, boolean readOnly, boolean legacySource, boolean legacyReplica) {
+public record SemiSyncPlugins(
+        boolean sourceLoaded,
+        boolean replicaLoaded,
+        boolean replicaEnabled,
+        boolean readOnly,
+        boolean legacySource,
+        boolean legacyReplica) {
     public static final SemiSyncPlugins UNKNOWN = new SemiSyncPlugins(false, false, false, false, false, false);
 
     public static final String SQL = "SHOW GLOBAL VARIABLES WHERE Variable_name IN"
@@ -35,12 +41,15 @@ public record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boole
     private static final String INSTALL_REPLICA = "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'";
 
     public static SemiSyncPlugins of(QueryResult variables) {
-        boolean legacySource = !variables.variable("rpl_semi_sync_master_enabled").isEmpty();
-        boolean legacyReplica = !variables.variable("rpl_semi_sync_slave_enabled").isEmpty();
+        boolean legacySource =
+                !variables.variable("rpl_semi_sync_master_enabled").isEmpty();
+        boolean legacyReplica =
+                !variables.variable("rpl_semi_sync_slave_enabled").isEmpty();
         String replicaSetting =
                 variables.variable(legacyReplica ? "rpl_semi_sync_slave_enabled" : "rpl_semi_sync_replica_enabled");
         return new SemiSyncPlugins(
-                legacySource || !variables.variable("rpl_semi_sync_source_enabled").isEmpty(),
+                legacySource
+                        || !variables.variable("rpl_semi_sync_source_enabled").isEmpty(),
                 !replicaSetting.isEmpty(),
                 replicaSetting.equals("ON"),
                 variables.variable("super_read_only").equals("ON"),
@@ -62,7 +71,8 @@ public record SemiSyncPlugins(boolean sourceLoaded, boolean replicaLoaded, boole
                     .replace("semisync_source", "semisync_master");
         }
         return legacyReplica
-                ? result.replace("pl_semi_sync_replica", "pl_semi_sync_slave").replace("semisync_replica", "semisync_slave")
+                ? result.replace("pl_semi_sync_replica", "pl_semi_sync_slave")
+                        .replace("semisync_replica", "semisync_slave")
                 : result;
     }
 

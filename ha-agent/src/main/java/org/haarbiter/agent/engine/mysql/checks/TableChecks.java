@@ -95,10 +95,17 @@ final class TableChecks {
         this.memoryTables = queryTables(session, "MEMORY", deadline);
     }
 
-    private static List<String> queryTables(MysqlConnection session, String engine, long deadline) throws MysqlException {
-        QueryResult rows = session.run("SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ENGINE='" + engine
-                + "' AND TABLE_SCHEMA<>'information_schema' AND TABLE_SCHEMA NOT IN " + SYSTEM_SCHEMAS + " ORDER BY 1 LIMIT " + MAX_REPORTED, deadline).get(0);
-        return IntStream.range(0, rows.size()).mapToObj(row -> rows.text(row, 0)).toList();
+    private static List<String> queryTables(MysqlConnection session, String engine, long deadline)
+            throws MysqlException {
+        QueryResult rows = session.run(
+                        "SELECT CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) FROM information_schema.TABLES WHERE ENGINE='"
+                                + engine + "' AND TABLE_SCHEMA<>'information_schema' AND TABLE_SCHEMA NOT IN "
+                                + SYSTEM_SCHEMAS + " ORDER BY 1 LIMIT " + MAX_REPORTED,
+                        deadline)
+                .get(0);
+        return IntStream.range(0, rows.size())
+                .mapToObj(row -> rows.text(row, 0))
+                .toList();
     }
 
     /** The queries whose results go to {@link #check}. */
@@ -175,7 +182,8 @@ final class TableChecks {
     }
 
     /** The first few application tables for whose files {@code tableName} returns a name. */
-    private static List<String> findTables(Path dataDirectory, String pattern, Function<Path, @Nullable String> tableName) {
+    private static List<String> findTables(
+            Path dataDirectory, String pattern, Function<Path, @Nullable String> tableName) {
         List<String> found = new ArrayList<>();
         for (Path database : listFiles(dataDirectory, "*")) {
             String name = String.valueOf(database.getFileName());

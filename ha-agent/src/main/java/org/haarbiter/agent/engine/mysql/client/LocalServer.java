@@ -106,7 +106,8 @@ public final class LocalServer {
     }
 
     /** Logs in to another member's server as this server would as its replica. The deadline covers the whole session. */
-    public RemoteMysqlConnection openRemoteSession(HostPort server, Credentials account, long deadlineNanos) throws IOException, MysqlException {
+    public RemoteMysqlConnection openRemoteSession(HostPort server, Credentials account, long deadlineNanos)
+            throws IOException, MysqlException {
         boolean mariadb = dialect == SqlDialect.MARIADB;
         try {
             SourceTlsVerifier verifier = SourceTlsVerifier.of(settings.replicationTls(), mariadb);
@@ -118,7 +119,10 @@ public final class LocalServer {
                 }
                 try {
                     // The server or the account may require encryption.
-                    return logIn(RemoteMysqlConnection.connect(server, SourceTlsVerifier.encryptOnly(mariadb), deadlineNanos), account);
+                    return logIn(
+                            RemoteMysqlConnection.connect(
+                                    server, SourceTlsVerifier.encryptOnly(mariadb), deadlineNanos),
+                            account);
                 } catch (MysqlException encrypted) {
                     e.addSuppressed(encrypted);
                     throw e;
@@ -129,7 +133,8 @@ public final class LocalServer {
         }
     }
 
-    private static RemoteMysqlConnection logIn(RemoteMysqlConnection connection, Credentials account) throws IOException, MysqlException {
+    private static RemoteMysqlConnection logIn(RemoteMysqlConnection connection, Credentials account)
+            throws IOException, MysqlException {
         try {
             connection.login(account);
             return connection;

@@ -79,7 +79,9 @@ final class SourceLoginProtocol extends NativeProtocol implements TransactionEve
     void logIn(Credentials account, int declinedCapabilities) throws MysqlException {
         try {
             beforeHandshake();
-            serverSession.getCapabilities().setCapabilityFlags(serverSession.getCapabilities().getCapabilityFlags() & ~declinedCapabilities);
+            serverSession
+                    .getCapabilities()
+                    .setCapabilityFlags(serverSession.getCapabilities().getCapabilityFlags() & ~declinedCapabilities);
             NativePacketPayload greeting = serverSession.getCapabilities().getInitialHandshakePacket();
             int position = greeting.getPosition();
             try {

@@ -17,20 +17,23 @@ public final class SqlAccounts {
     private SqlAccounts() {}
 
     /** Creates both accounts with their privileges. An existing account keeps its password. */
-    public static List<String> create(SqlDialect dialect, String serverVersion, Credentials agent, Credentials replication) {
+    public static List<String> create(
+            SqlDialect dialect, String serverVersion, Credentials agent, Credentials replication) {
         String local = agentAccount(agent.user());
         String remote = replicationAccount(replication.user());
         boolean mysql = dialect == SqlDialect.MYSQL;
-        List<String> sql = new ArrayList<>(List.of(NO_BINARY_LOG, createUser(local, agent), createUser(remote, replication)));
+        List<String> sql =
+                new ArrayList<>(List.of(NO_BINARY_LOG, createUser(local, agent), createUser(remote, replication)));
         sql.addAll(List.of(dialect.grantSql(agent.user()).split("; ", -1)));
         // For scheduled events, and for the variables and plugins that an adoption changes.
-        sql.add("GRANT EVENT, " + dialect.definerPrivilege(serverVersion) + (mysql ? ", PERSIST_RO_VARIABLES_ADMIN" : ", SUPER, BINLOG ADMIN")
-                + " ON *.* TO " + local);
+        sql.add("GRANT EVENT, " + dialect.definerPrivilege(serverVersion)
+                + (mysql ? ", PERSIST_RO_VARIABLES_ADMIN" : ", SUPER, BINLOG ADMIN") + " ON *.* TO " + local);
         if (mysql) {
             sql.add("GRANT INSERT, DELETE ON mysql.plugin TO " + local);
         }
         // A replica's agent reads its source's binary log position and the status of its events.
-        sql.add("GRANT REPLICATION SLAVE, REPLICATION CLIENT, EVENT" + (mysql ? ", BACKUP_ADMIN" : "") + " ON *.* TO " + remote);
+        sql.add("GRANT REPLICATION SLAVE, REPLICATION CLIENT, EVENT" + (mysql ? ", BACKUP_ADMIN" : "") + " ON *.* TO "
+                + remote);
         return sql;
     }
 

@@ -44,7 +44,9 @@ public enum SqlDialect {
     public @Nullable String versionRejection(String serverVersion) {
         String version = ServerVersion.of(serverVersion) + "." + ServerVersion.patchOf(serverVersion);
         // MySQL 8.0.27 introduced GTID_ONLY, which every channel of the agent uses.
-        boolean supported = this == MYSQL ? ServerVersion.isAtLeast(version, 8, 0, 27) : ServerVersion.isAtLeast(version, 10, 11, 0);
+        boolean supported = this == MYSQL
+                ? ServerVersion.isAtLeast(version, 8, 0, 27)
+                : ServerVersion.isAtLeast(version, 10, 11, 0);
         return supported
                 ? null
                 : productName + " " + version + " is not supported (must be " + (this == MYSQL ? "8.0.27" : "10.11")

@@ -15,7 +15,8 @@ public final class TcpSessions {
     private static final Logger LOG = LoggerFactory.getLogger(TcpSessions.class);
 
     /** The protocol extensions that {@link MysqlConnection} does not implement. */
-    private static final int DECLINED_CAPABILITIES = NativeServerSession.CLIENT_DEPRECATE_EOF | NativeServerSession.CLIENT_QUERY_ATTRIBUTES;
+    private static final int DECLINED_CAPABILITIES =
+            NativeServerSession.CLIENT_DEPRECATE_EOF | NativeServerSession.CLIENT_QUERY_ATTRIBUTES;
 
     /** The limit for one response; enough for tens of thousands of accounts or databases. */
     private static final int MAX_RESPONSE_BYTES = 2 << 20;
@@ -31,11 +32,13 @@ public final class TcpSessions {
      * @param deadlineNanos a {@link System#nanoTime} value; applies to the login only
      * @throws IOException if no connection can be opened
      */
-    public static MysqlConnection open(HostPort server, SourceTlsVerifier verifier, Credentials account, long deadlineNanos)
+    public static MysqlConnection open(
+            HostPort server, SourceTlsVerifier verifier, Credentials account, long deadlineNanos)
             throws IOException, MysqlException {
         SourceSocketFactory.BoundedSocket socket = SourceSocketFactory.open(server, deadlineNanos);
         try {
-            SourceLoginProtocol protocol = SourceLoginProtocol.create(new SourceSocketFactory(socket, server, verifier));
+            SourceLoginProtocol protocol =
+                    SourceLoginProtocol.create(new SourceSocketFactory(socket, server, verifier));
             protocol.logIn(account, DECLINED_CAPABILITIES);
             return MysqlConnection.ofLoggedIn(
                     new Transport(socket, protocol.getSocketConnection().getMysqlSocket()),

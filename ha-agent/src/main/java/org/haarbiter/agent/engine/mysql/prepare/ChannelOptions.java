@@ -17,7 +17,8 @@ final class ChannelOptions {
     private static final String AUTO_POSITION = "SOURCE_AUTO_POSITION";
     private static final String USE_GTID = "SOURCE_USE_GTID";
     private static final String PUBLIC_KEY = "GET_SOURCE_PUBLIC_KEY";
-    private static final List<String> TEXT_OPTIONS = List.of(HOST, USER, "SOURCE_SSL_CA", "SOURCE_SSL_CAPATH", "SOURCE_SSL_CERT", "SOURCE_SSL_KEY", "SOURCE_SSL_CIPHER");
+    private static final List<String> TEXT_OPTIONS = List.of(
+            HOST, USER, "SOURCE_SSL_CA", "SOURCE_SSL_CAPATH", "SOURCE_SSL_CERT", "SOURCE_SSL_KEY", "SOURCE_SSL_CIPHER");
 
     /** The column of the replica status for each option that both dialects have. */
     private static final Map<String, String> COLUMNS = Map.ofEntries(
@@ -38,14 +39,17 @@ final class ChannelOptions {
     private ChannelOptions() {}
 
     /** The current options; empty for a server without a source. */
-    static Map<String, String> read(SqlServerState server, MysqlConnection session, long deadline) throws MysqlException {
+    static Map<String, String> read(SqlServerState server, MysqlConnection session, long deadline)
+            throws MysqlException {
         Map<String, String> options = new TreeMap<>();
         if (!server.isReplica()) {
             return options;
         }
         COLUMNS.forEach((option, column) -> options.put(option, server.channel(column)));
         options.put("SOURCE_SSL", server.channel("Source_SSL_Allowed").equals("No") ? "0" : "1");
-        options.put("SOURCE_SSL_VERIFY_SERVER_CERT", server.channel("Source_SSL_Verify_Server_Cert").equals("No") ? "0" : "1");
+        options.put(
+                "SOURCE_SSL_VERIFY_SERVER_CERT",
+                server.channel("Source_SSL_Verify_Server_Cert").equals("No") ? "0" : "1");
         if (!server.isMysql()) {
             options.put(USE_GTID, server.channel("Using_Gtid"));
             options.put("SOURCE_HEARTBEAT_PERIOD", server.channel("Slave_heartbeat_period"));
@@ -89,7 +93,8 @@ final class ChannelOptions {
             desired.remove(USER);
             desired.remove(PUBLIC_KEY);
         }
-        desired.entrySet().removeIf(option -> option.getValue().equals(current.getOrDefault(option.getKey(), option.getValue())));
+        desired.entrySet()
+                .removeIf(option -> option.getValue().equals(current.getOrDefault(option.getKey(), option.getValue())));
         return desired;
     }
 
@@ -104,7 +109,9 @@ final class ChannelOptions {
     static String toSql(SqlServerState server, Map<String, String> options) {
         return options.entrySet().stream()
                 .map(option -> server.translate(option.getKey()) + "="
-                        + (TEXT_OPTIONS.contains(option.getKey()) ? SqlLiterals.quote(option.getValue()) : option.getValue()))
+                        + (TEXT_OPTIONS.contains(option.getKey())
+                                ? SqlLiterals.quote(option.getValue())
+                                : option.getValue()))
                 .collect(Collectors.joining(", "));
     }
 }

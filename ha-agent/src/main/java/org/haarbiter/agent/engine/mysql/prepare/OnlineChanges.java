@@ -40,7 +40,8 @@ final class OnlineChanges {
 
     /** Pauses between two polls, or throws if the deadline has passed. */
     static void pause(String awaited, long deadline) throws EngineException {
-        if (System.nanoTime() + POLL_NANOS - deadline >= 0 || Thread.currentThread().isInterrupted()) {
+        if (System.nanoTime() + POLL_NANOS - deadline >= 0
+                || Thread.currentThread().isInterrupted()) {
             throw new EngineException("timed out waiting until " + awaited);
         }
         LockSupport.parkNanos(POLL_NANOS);
@@ -78,17 +79,22 @@ final class OnlineChanges {
         String countsErrors = "SELECT 1 FROM performance_schema.setup_instruments WHERE NAME='error' AND ENABLED='YES'"
                 + " AND @@performance_schema AND @@performance_schema_error_size>0";
         if (session.run(countsErrors, deadline).get(0).isEmpty()) {
-            throw new EngineException("The agent cannot see violations of GTID consistency, because the performance schema does not"
-                    + " count errors. If the server's error log shows none, run: SET GLOBAL enforce_gtid_consistency=ON");
+            throw new EngineException(
+                    "The agent cannot see violations of GTID consistency, because the performance schema does not"
+                            + " count errors. If the server's error log shows none, run: SET GLOBAL enforce_gtid_consistency=ON");
         }
         long end = System.nanoTime() + GTID_WATCH_NANOS;
         do {
             pause("the workload has been checked for GTID consistency", deadline);
-            QueryResult errors = session.run("SELECT ERROR_NAME, LAST_SEEN FROM " + ERROR_SUMMARY
-                    + " WHERE ERROR_NAME LIKE '%GTID_UNSAFE%' AND SUM_ERROR_RAISED>0", deadline).get(0);
+            QueryResult errors = session.run(
+                            "SELECT ERROR_NAME, LAST_SEEN FROM " + ERROR_SUMMARY
+                                    + " WHERE ERROR_NAME LIKE '%GTID_UNSAFE%' AND SUM_ERROR_RAISED>0",
+                            deadline)
+                    .get(0);
             if (!errors.isEmpty()) {
-                throw new EngineException("Clients run statements that would fail with GTIDs (" + errors.text(0, 0) + ", last at "
-                        + errors.text(0, 1) + "). Correct the application, then run: TRUNCATE " + ERROR_SUMMARY);
+                throw new EngineException("Clients run statements that would fail with GTIDs (" + errors.text(0, 0)
+                        + ", last at " + errors.text(0, 1) + "). Correct the application, then run: TRUNCATE "
+                        + ERROR_SUMMARY);
             }
         } while (System.nanoTime() - end < 0);
     }
@@ -105,7 +111,10 @@ final class OnlineChanges {
             position = source.run(server.dialect().binaryLogStatusSql(version)).get(0);
             source.quit();
         } catch (IOException | MysqlException e) {
-            throw new EngineException("reading the binary log position of " + server.source() + " as " + account.user() + ": " + e.getMessage(), e);
+            throw new EngineException(
+                    "reading the binary log position of " + server.source() + " as " + account.user() + ": "
+                            + e.getMessage(),
+                    e);
         }
         if (position.isEmpty()) {
             throw new EngineException("the source " + server.source() + " has no binary log");
@@ -119,7 +128,8 @@ final class OnlineChanges {
     }
 
     private static boolean hasTransactionsOfPreviousMode(RemoteMysqlConnection source) throws MysqlException {
-        QueryResult gtids = source.run("SELECT @@global.gtid_mode, @@global.gtid_owned").get(0);
+        QueryResult gtids =
+                source.run("SELECT @@global.gtid_mode, @@global.gtid_owned").get(0);
         String counter = "Ongoing_anonymous_transaction_count";
         return gtids.text(0, 0).startsWith("OFF")
                 ? !gtids.text(0, 1).isEmpty()
@@ -130,7 +140,8 @@ final class OnlineChanges {
     void restoreChannel(SqlServerState server) throws EngineException, MysqlException {
         Map<String, String> current = ChannelOptions.read(server, session, deadline);
         String password = originals.read().get(SqlOriginals.SOURCE_PASSWORD);
-        String user = ChannelOptions.toRestore(server, current, originals.read()).get(ChannelOptions.USER);
+        String user =
+                ChannelOptions.toRestore(server, current, originals.read()).get(ChannelOptions.USER);
         if (user != null && !canLogIn(server.source(), new Credentials(user, password))) {
             originals.put(SqlOriginals.ACCOUNT_REJECTED, "true");
         }
@@ -168,11 +179,17 @@ final class OnlineChanges {
             connection.quit();
             return true;
         } catch (IOException | MysqlException e) {
-            if (e instanceof MysqlException cause && cause.kind() == MysqlException.Kind.REJECTED && !cause.isTooManyConnections()) {
-                LOG.warn("{} rejects the original replication account ({}); the replica keeps the agent's", source, e.getMessage());
+            if (e instanceof MysqlException cause
+                    && cause.kind() == MysqlException.Kind.REJECTED
+                    && !cause.isTooManyConnections()) {
+                LOG.warn(
+                        "{} rejects the original replication account ({}); the replica keeps the agent's",
+                        source,
+                        e.getMessage());
                 return false;
             }
-            throw new EngineException("testing the original replication account at " + source + ": " + e.getMessage(), e);
+            throw new EngineException(
+                    "testing the original replication account at " + source + ": " + e.getMessage(), e);
         }
     }
 }

@@ -62,7 +62,9 @@ public final class OriginalsRecorder {
             captured = true;
         } catch (MysqlException e) {
             if (!captureFailed) {
-                LOG.warn("cannot read the server's original settings ({}); 'hactl release' may not restore all of them", e.getMessage());
+                LOG.warn(
+                        "cannot read the server's original settings ({}); 'hactl release' may not restore all of them",
+                        e.getMessage());
             }
             captureFailed = true;
         }
@@ -104,8 +106,10 @@ public final class OriginalsRecorder {
     }
 
     /** Stores everything that {@code hactl adopt} and the engine may change. */
-    void recordAll(SqlServerState server, MysqlConnection session, long deadline) throws EngineException, MysqlException {
-        Map<String, String> values = read().has(SqlOriginals.ROLE) ? new TreeMap<>() : roleValues(server, session, deadline);
+    void recordAll(SqlServerState server, MysqlConnection session, long deadline)
+            throws EngineException, MysqlException {
+        Map<String, String> values =
+                read().has(SqlOriginals.ROLE) ? new TreeMap<>() : roleValues(server, session, deadline);
         Stream.concat(
                         RequiredSetting.of(server.dialect()).stream().map(RequiredSetting::name),
                         Stream.of("gtid_mode", SqlAdoptionPlan.GTID_CONSISTENCY, "max_relay_log_size"))
@@ -116,16 +120,20 @@ public final class OriginalsRecorder {
         captured = true;
     }
 
-    private Map<String, String> roleValues(SqlServerState server, MysqlConnection session, long deadline) throws MysqlException {
+    private Map<String, String> roleValues(SqlServerState server, MysqlConnection session, long deadline)
+            throws MysqlException {
         Map<String, String> values = new TreeMap<>();
         values.put(SqlOriginals.ROLE, server.isReplica() ? "replica" : "primary");
         server.roleVariables().forEach(name -> values.put(SqlOriginals.VARIABLE + name, server.variable(name)));
-        ChannelOptions.read(server, session, deadline).forEach((name, value) -> values.put(SqlOriginals.CHANNEL + name, value));
+        ChannelOptions.read(server, session, deadline)
+                .forEach((name, value) -> values.put(SqlOriginals.CHANNEL + name, value));
         // The ID is 0 until the replica has connected.
         if (server.isReplica() && !server.channel("Source_Server_Id").equals("0")) {
             values.put(SqlOriginals.SOURCE_ID, server.channel("Source_Server_Id"));
         }
-        if (server.isReplica() && !server.channel("Source_User").equals(local.settings().replication().user())) {
+        if (server.isReplica()
+                && !server.channel("Source_User")
+                        .equals(local.settings().replication().user())) {
             values.put(SqlOriginals.SOURCE_PASSWORD, sourcePassword(server, session, deadline));
         }
         return values;
@@ -135,12 +143,20 @@ public final class OriginalsRecorder {
     private String sourcePassword(SqlServerState server, MysqlConnection session, long deadline) {
         try {
             if (server.isMysql()) {
-                return session.run("SELECT MAX(User_password) FROM mysql.slave_master_info WHERE Channel_name=''", deadline).get(0).text(0, 0);
+                return session.run(
+                                "SELECT MAX(User_password) FROM mysql.slave_master_info WHERE Channel_name=''",
+                                deadline)
+                        .get(0)
+                        .text(0, 0);
             }
             return Files.readAllLines(local.settings().dataDirectory().resolve("master.info")).stream()
-                    .skip(MASTER_INFO_PASSWORD_LINE).findFirst().orElse("");
+                    .skip(MASTER_INFO_PASSWORD_LINE)
+                    .findFirst()
+                    .orElse("");
         } catch (IOException | MysqlException e) {
-            LOG.warn("cannot read the replica's password ({}); after a release it keeps the agent's replication account", e.toString());
+            LOG.warn(
+                    "cannot read the replica's password ({}); after a release it keeps the agent's replication account",
+                    e.toString());
             return "";
         }
     }

@@ -22,7 +22,8 @@ final class ServerRestart {
     private static final Logger LOG = LoggerFactory.getLogger(ServerRestart.class);
 
     /** Variables that are positions or commands, not settings. */
-    private static final Pattern NOT_A_SETTING = Pattern.compile("gtid_(.*_pos|binlog_state|executed|purged|owned)|sql_.*_skip_counter");
+    private static final Pattern NOT_A_SETTING =
+            Pattern.compile("gtid_(.*_pos|binlog_state|executed|purged|owned)|sql_.*_skip_counter");
 
     /** SHOW VARIABLES truncates values at this length. */
     private static final int MAX_VALUE_LENGTH = 1_024;
@@ -40,13 +41,19 @@ final class ServerRestart {
     }
 
     /** Checks that the server may be restarted, and stores what is carried over. */
-    void prepare(SqlServerState server, MysqlConnection session, boolean resumeReplication) throws EngineException, MysqlException {
+    void prepare(SqlServerState server, MysqlConnection session, boolean resumeReplication)
+            throws EngineException, MysqlException {
         if (!server.isOn("read_only")) {
             throw new EngineException("the server is not restarted, because it is writable");
         }
         String counter = server.translate("Replica_open_temp_tables");
-        while (session.run("SHOW GLOBAL STATUS LIKE '" + counter + "'", deadline).get(0).number(counter, 0) > 0) {
-            OnlineChanges.pause("the replica has no temporary tables, which a restart would lose; reconnect the clients that created them", deadline);
+        while (session.run("SHOW GLOBAL STATUS LIKE '" + counter + "'", deadline)
+                        .get(0)
+                        .number(counter, 0)
+                > 0) {
+            OnlineChanges.pause(
+                    "the replica has no temporary tables, which a restart would lose; reconnect the clients that created them",
+                    deadline);
         }
         if (originals.read().has(SqlOriginals.RESTART_VARIABLES)) {
             return;
@@ -61,11 +68,15 @@ final class ServerRestart {
         RequiredSetting.of(server.dialect()).forEach(setting -> variables.remove(setting.name()));
         variables.remove("max_relay_log_size");
         variables.keySet().removeIf(NOT_A_SETTING.asMatchPredicate());
-        variables.values().removeIf(value -> value.length() >= MAX_VALUE_LENGTH || value.contains("\n") || value.contains("\r"));
+        variables
+                .values()
+                .removeIf(value -> value.length() >= MAX_VALUE_LENGTH || value.contains("\n") || value.contains("\r"));
         originals.put(SqlOriginals.RESTART_SQL, String.join(";", statements));
-        originals.put(SqlOriginals.RESTART_VARIABLES, variables.entrySet().stream()
-                .map(variable -> variable.getKey() + "=" + variable.getValue())
-                .collect(Collectors.joining("\n")));
+        originals.put(
+                SqlOriginals.RESTART_VARIABLES,
+                variables.entrySet().stream()
+                        .map(variable -> variable.getKey() + "=" + variable.getValue())
+                        .collect(Collectors.joining("\n")));
     }
 
     /** Stops the server if it runs, starts it, and returns a session that the caller closes. */
@@ -88,7 +99,8 @@ final class ServerRestart {
             try {
                 return local.openSession(deadline);
             } catch (MysqlException e) {
-                OnlineChanges.pause("the server accepts connections (" + e.getMessage() + "); see its error log", deadline);
+                OnlineChanges.pause(
+                        "the server accepts connections (" + e.getMessage() + "); see its error log", deadline);
             }
         }
     }

@@ -20,7 +20,11 @@ public final class SqlAdoptionPlan {
     static final String LOG_BIN_LINE = "log_bin=binlog";
 
     static final ServerChange CONFIG_FILE = new ServerChange(
-            "configuration file", "", "start fenced", Method.CONFIG_FILE, 0,
+            "configuration file",
+            "",
+            "start fenced",
+            Method.CONFIG_FILE,
+            0,
             "After every start the server rejects writes until its agent assigns it a role.");
 
     private final SqlServerState server;
@@ -34,7 +38,8 @@ public final class SqlAdoptionPlan {
         server.missingPlugins().forEach(this::planPlugin);
         for (RequiredSetting setting : RequiredSetting.of(server.dialect())) {
             String actual = server.variable(setting.name());
-            String reason = "Otherwise " + setting.consequence().substring(0, 1).toLowerCase(Locale.ROOT) + setting.consequence().substring(1);
+            String reason = "Otherwise " + setting.consequence().substring(0, 1).toLowerCase(Locale.ROOT)
+                    + setting.consequence().substring(1);
             if (setting.isViolatedBy(actual) && setting.method() == Method.ONLINE) {
                 planVariable(setting.name(), setting.value(), reason + sideEffect(setting.name()));
             } else if (setting.isViolatedBy(actual) && setting.method() == Method.RESTART) {
@@ -80,13 +85,19 @@ public final class SqlAdoptionPlan {
         }
         if (!consistency.equals("ON")) {
             // Replicas follow once the primary has passed the check, or a violation could stop their appliers.
-            steps.add(SqlStep.set(server, GTID_CONSISTENCY, "WARN", "ON", server.isReplica() ? 3 : 2,
+            steps.add(SqlStep.set(
+                            server,
+                            GTID_CONSISTENCY,
+                            "WARN",
+                            "ON",
+                            server.isReplica() ? 3 : 2,
                             "Statements that are unsafe with GTIDs fail, such as a write to a MyISAM table in an InnoDB transaction.")
                     .requiring(SqlStep.Precondition.NO_GTID_VIOLATIONS));
             undoSteps.add(SqlStep.set(server, GTID_CONSISTENCY, "ON", consistency, SqlReleasePlan.LAST_STAGE, ""));
         }
         String mode = server.variable("gtid_mode");
-        steps.addAll(SqlStep.gtidMode(server, mode, "ON", "A failover needs GTIDs. Every other reader of the binary log must accept them."));
+        steps.addAll(SqlStep.gtidMode(
+                server, mode, "ON", "A failover needs GTIDs. Every other reader of the binary log must accept them."));
         undoSteps.addAll(SqlStep.gtidMode(server, "ON", mode, ""));
         if (server.channel("Auto_Position").equals("0")) {
             steps.add(autoPosition("0", "1", SqlStep.LAST_GTID_STAGE + 1));
@@ -96,7 +107,13 @@ public final class SqlAdoptionPlan {
 
     private SqlStep autoPosition(String from, String to, int stage) {
         return new SqlStep(
-                new ServerChange("SOURCE_AUTO_POSITION", from, to, Method.ONLINE, stage, "Otherwise the replica cannot replicate from a new primary."),
+                new ServerChange(
+                        "SOURCE_AUTO_POSITION",
+                        from,
+                        to,
+                        Method.ONLINE,
+                        stage,
+                        "Otherwise the replica cannot replicate from a new primary."),
                 SqlStep.Precondition.CAUGHT_UP,
                 List.of(server.stopSql(""), server.changeSourceSql("SOURCE_AUTO_POSITION=" + to)),
                 server.resumeSql(true));
@@ -104,12 +121,16 @@ public final class SqlAdoptionPlan {
 
     /** Why the changes must not be applied, with the remedy; null if they may be. */
     public @Nullable String rejection() {
-        if (server.isReplica() && !server.isOn("read_only") && server.channel("Replica_IO_Running").equals("No")) {
-            return "The server is writable and its replication from " + server.source() + " is stopped, so its role is unclear."
+        if (server.isReplica()
+                && !server.isOn("read_only")
+                && server.channel("Replica_IO_Running").equals("No")) {
+            return "The server is writable and its replication from " + server.source()
+                    + " is stopped, so its role is unclear."
                     + " Run START REPLICA if it is a replica, or RESET REPLICA ALL if it is the primary.";
         }
         if (needsGtids() && server.hasOtherChannels()) {
-            return "gtid_mode is " + server.variable("gtid_mode") + " (must be ON), and changing it could stop the server's named"
+            return "gtid_mode is " + server.variable("gtid_mode")
+                    + " (must be ON), and changing it could stop the server's named"
                     + " replication channels. Enable GTIDs on this group and on the sources of those channels first.";
         }
         return server.dialect().versionRejection(server.version());
@@ -130,7 +151,8 @@ public final class SqlAdoptionPlan {
     }
 
     List<ServerChange> changes(boolean withConfigFile) {
-        List<ServerChange> changes = new ArrayList<>(steps.stream().map(SqlStep::change).toList());
+        List<ServerChange> changes =
+                new ArrayList<>(steps.stream().map(SqlStep::change).toList());
         if (withConfigFile) {
             changes.add(CONFIG_FILE);
         }
@@ -194,8 +216,10 @@ public final class SqlAdoptionPlan {
             }
             switch (step.precondition()) {
                 case NONE -> {}
-                case NO_GTID_VIOLATIONS -> lines.add("-- Continue only if the error log shows no violation of GTID consistency.");
-                case CAUGHT_UP -> lines.add("-- Wait until this replica has applied all transactions that began before this stage.");
+                case NO_GTID_VIOLATIONS ->
+                    lines.add("-- Continue only if the error log shows no violation of GTID consistency.");
+                case CAUGHT_UP ->
+                    lines.add("-- Wait until this replica has applied all transactions that began before this stage.");
             }
             step.statements().forEach(sql -> lines.add(sql + ";"));
             step.cleanup().forEach(sql -> lines.add(sql + ";"));

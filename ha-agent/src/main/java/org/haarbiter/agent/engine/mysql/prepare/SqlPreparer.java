@@ -65,17 +65,23 @@ public final class SqlPreparer implements ServerPreparer {
         if (stored.has(SqlOriginals.CLEANUP)) {
             changes.add(new ServerChange("last online change", "interrupted", "finished", Method.ONLINE, 1, ""));
         }
-        withServer("reading the server's settings", timeout, (server, session, deadline) -> changes.addAll(
-                purpose == Purpose.ADOPTION
-                        ? adoptionPlan(server).changes(commands.configureCommand() != null && !isInstalled(managedLines(server)))
-                        : releaseChanges(server, ChannelOptions.read(server, session, deadline), stored)));
+        withServer(
+                "reading the server's settings",
+                timeout,
+                (server, session, deadline) -> changes.addAll(
+                        purpose == Purpose.ADOPTION
+                                ? adoptionPlan(server)
+                                        .changes(commands.configureCommand() != null
+                                                && !isInstalled(managedLines(server)))
+                                : releaseChanges(server, ChannelOptions.read(server, session, deadline), stored)));
         if (stored.has(SqlOriginals.RESTART_VARIABLES)) {
             changes.add(new ServerChange("last restart", "interrupted", "finished", Method.RESTART, 0, ""));
         }
         for (ServerChange change : changes) {
             if (change.method() == Method.RESTART && commands.stopCommand() == null) {
-                throw new EngineException("Changing " + change.setting() + " needs a restart. Set server.stop-command and"
-                        + " server.start-command in the agent's settings.");
+                throw new EngineException(
+                        "Changing " + change.setting() + " needs a restart. Set server.stop-command and"
+                                + " server.start-command in the agent's settings.");
             }
         }
         return changes;
@@ -90,7 +96,9 @@ public final class SqlPreparer implements ServerPreparer {
                     ? "SELECT PROCESSLIST_HOST FROM performance_schema.threads WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%'"
                     : "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump'";
             QueryResult threads = session.run(sql, deadline).get(0);
-            return IntStream.range(0, threads.size()).mapToObj(row -> threads.text(row, 0)).toList();
+            return IntStream.range(0, threads.size())
+                    .mapToObj(row -> threads.text(row, 0))
+                    .toList();
         } catch (MysqlException e) {
             throw new EngineException("listing the server's replicas: " + e.getMessage(), e);
         }
@@ -103,28 +111,46 @@ public final class SqlPreparer implements ServerPreparer {
             throw new EngineException(rejection);
         }
         if (commands.configureCommand() == null && plan.needsConfigFile()) {
-            throw new EngineException("The server's configuration file must be changed, but server.configure-command is not set."
-                    + " Set it in the agent's settings, or install conf/" + local.dialect().name().toLowerCase(Locale.ROOT)
-                    + "-fenced.cnf and restart the server (docs/how-to/prepare-mysql.md).");
+            throw new EngineException(
+                    "The server's configuration file must be changed, but server.configure-command is not set."
+                            + " Set it in the agent's settings, or install conf/"
+                            + local.dialect().name().toLowerCase(Locale.ROOT)
+                            + "-fenced.cnf and restart the server (docs/how-to/prepare-mysql.md).");
         }
         return plan;
     }
 
-    private List<ServerChange> releaseChanges(SqlServerState server, Map<String, String> channel, SqlOriginals stored) throws EngineException {
+    private List<ServerChange> releaseChanges(SqlServerState server, Map<String, String> channel, SqlOriginals stored)
+            throws EngineException {
         if (!stored.has(SqlOriginals.ROLE) && !local.isAdopted()) {
             return List.of();
         }
         SqlReleasePlan plan = new SqlReleasePlan(server, stored);
-        List<ServerChange> changes = new ArrayList<>(plan.steps().stream().map(SqlStep::change).toList());
-        ChannelOptions.toRestore(server, channel, stored).forEach((name, value) -> changes.add(new ServerChange(
-                server.translate(name), channel.getOrDefault(name, ""), value, Method.ONLINE, SqlReleasePlan.CHANNEL_STAGE, "")));
+        List<ServerChange> changes =
+                new ArrayList<>(plan.steps().stream().map(SqlStep::change).toList());
+        ChannelOptions.toRestore(server, channel, stored)
+                .forEach((name, value) -> changes.add(new ServerChange(
+                        server.translate(name),
+                        channel.getOrDefault(name, ""),
+                        value,
+                        Method.ONLINE,
+                        SqlReleasePlan.CHANNEL_STAGE,
+                        "")));
         changes.sort(Comparator.comparingInt(ServerChange::stage));
         if (stored.values().containsKey(SqlOriginals.CONFIG)) {
             changes.addAll(0, plan.restarts());
             List<String> remaining = plan.remainingConfigLines();
             if (!isInstalled(remaining)) {
-                changes.add(new ServerChange(SqlAdoptionPlan.CONFIG_FILE.setting(), SqlAdoptionPlan.CONFIG_FILE.desired(), "", Method.CONFIG_FILE, 0,
-                        remaining.isEmpty() ? "" : String.join(", ", remaining) + " stays unless the server returns to its original role."));
+                changes.add(new ServerChange(
+                        SqlAdoptionPlan.CONFIG_FILE.setting(),
+                        SqlAdoptionPlan.CONFIG_FILE.desired(),
+                        "",
+                        Method.CONFIG_FILE,
+                        0,
+                        remaining.isEmpty()
+                                ? ""
+                                : String.join(", ", remaining)
+                                        + " stays unless the server returns to its original role."));
             }
         }
         return changes;
@@ -147,7 +173,9 @@ public final class SqlPreparer implements ServerPreparer {
                 if (purpose == Purpose.RELEASE && current == SqlReleasePlan.CHANNEL_STAGE) {
                     online.restoreChannel(server);
                 }
-                for (SqlStep step : purpose == Purpose.ADOPTION ? new SqlAdoptionPlan(server).steps() : new SqlReleasePlan(server, originals.read()).steps()) {
+                for (SqlStep step : purpose == Purpose.ADOPTION
+                        ? new SqlAdoptionPlan(server).steps()
+                        : new SqlReleasePlan(server, originals.read()).steps()) {
                     if (step.stage() == current) {
                         online.apply(server, step);
                     }
@@ -174,7 +202,11 @@ public final class SqlPreparer implements ServerPreparer {
 
     private List<String> managedLines(SqlServerState server) throws EngineException {
         return new SqlAdoptionPlan(server)
-                .configLines(server.isOn("log_bin") && !originals.read().get(SqlOriginals.VARIABLE + "log_bin").equals("OFF"));
+                .configLines(server.isOn("log_bin")
+                        && !originals
+                                .read()
+                                .get(SqlOriginals.VARIABLE + "log_bin")
+                                .equals("OFF"));
     }
 
     /** The managed configuration without the variables that only a restart restores. The server still starts read-only. */
@@ -193,24 +225,31 @@ public final class SqlPreparer implements ServerPreparer {
     }
 
     /** Installs the lines. MySQL's persisted variables override every file, so those that conflict are set aside meanwhile. */
-    private void install(List<String> lines, MysqlConnection session, long deadline) throws EngineException, MysqlException {
+    private void install(List<String> lines, MysqlConnection session, long deadline)
+            throws EngineException, MysqlException {
         Map<String, String> settings = new TreeMap<>();
         lines.forEach(line -> settings.put(line.replaceAll("^loose_|=.*", ""), line.substring(line.indexOf('=') + 1)));
         originals.put(SqlOriginals.CONFIG, SqlOriginals.CONFIG_UNKNOWN);
         LOG.info("changing the server: installing the configuration {}", lines);
         commands.configure(lines, deadline);
         if (local.dialect() == SqlDialect.MYSQL) {
-            Map<String, String> persisted = SqlServerState.toMap(
-                    session.run("SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.persisted_variables", deadline).get(0));
+            Map<String, String> persisted = SqlServerState.toMap(session.run(
+                            "SELECT VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.persisted_variables",
+                            deadline)
+                    .get(0));
             for (Map.Entry<String, String> variable : persisted.entrySet()) {
-                if (!settings.getOrDefault(variable.getKey(), variable.getValue()).equalsIgnoreCase(variable.getValue())) {
+                if (!settings.getOrDefault(variable.getKey(), variable.getValue())
+                        .equalsIgnoreCase(variable.getValue())) {
                     originals.put(SqlOriginals.PERSISTED + variable.getKey(), variable.getValue());
                     session.run("RESET PERSIST IF EXISTS " + variable.getKey(), deadline);
                 }
             }
-            for (Map.Entry<String, String> variable : originals.read().section(SqlOriginals.PERSISTED).entrySet()) {
+            for (Map.Entry<String, String> variable :
+                    originals.read().section(SqlOriginals.PERSISTED).entrySet()) {
                 if (!settings.containsKey(variable.getKey()) && !persisted.containsKey(variable.getKey())) {
-                    session.run("SET PERSIST_ONLY " + variable.getKey() + "=" + SqlStep.literal(variable.getValue()), deadline);
+                    session.run(
+                            "SET PERSIST_ONLY " + variable.getKey() + "=" + SqlStep.literal(variable.getValue()),
+                            deadline);
                 }
             }
         }
@@ -227,7 +266,10 @@ public final class SqlPreparer implements ServerPreparer {
             withServer(operation, timeout, (server, session, deadline) -> {
                 originals.recordAll(server, session, deadline);
                 restart.prepare(server, session, resumeReplication);
-                install(purpose == Purpose.ADOPTION ? managedLines(server) : transitionalLines(server), session, deadline);
+                install(
+                        purpose == Purpose.ADOPTION ? managedLines(server) : transitionalLines(server),
+                        session,
+                        deadline);
             });
         }
         try (MysqlConnection session = restart.stopAndStart()) {
@@ -250,12 +292,16 @@ public final class SqlPreparer implements ServerPreparer {
     private void verifyRestart(Purpose purpose, SqlServerState server) throws EngineException {
         if (purpose == Purpose.RELEASE) {
             for (ServerChange change : new SqlReleasePlan(server, originals.read()).restarts()) {
-                LOG.info("{} stays {}, because the server's own configuration now sets it", change.setting(), change.current());
+                LOG.info(
+                        "{} stays {}, because the server's own configuration now sets it",
+                        change.setting(),
+                        change.current());
                 originals.put(SqlOriginals.VARIABLE + change.setting(), change.current());
             }
         } else if (new SqlAdoptionPlan(server).needsConfigFile()) {
-            throw new EngineException("The restarted server does not have the settings that server.configure-command installed."
-                    + " Check that it reads that file last, and that no command-line option overrides it.");
+            throw new EngineException(
+                    "The restarted server does not have the settings that server.configure-command installed."
+                            + " Check that it reads that file last, and that no command-line option overrides it.");
         }
     }
 

@@ -59,7 +59,11 @@ final class SqlReleasePlan {
         if (name.equals(server.semiSync("source_enabled"))) {
             // With other roles than before, there may be no replica that sends acks.
             String value = demoted || promoted ? "OFF" : variables.getOrDefault(name, "OFF");
-            set(name, value, value.equals("ON") ? LAST_STAGE : 1, value.equals("ON") ? "" : "Commits no longer wait for a replica.");
+            set(
+                    name,
+                    value,
+                    value.equals("ON") ? LAST_STAGE : 1,
+                    value.equals("ON") ? "" : "Commits no longer wait for a replica.");
         } else if (name.equals(server.semiSync("replica_enabled"))) {
             set(name, variables.getOrDefault(name, "OFF"), CHANNEL_STAGE, "");
         } else if (name.endsWith("read_only")) {

@@ -33,12 +33,15 @@ public final class SqlServerState {
         this.variables = toMap(results.get(0));
         this.semiSync = SemiSyncPlugins.of(results.get(0));
         this.channels = results.get(1);
-        // SET GLOBAL hides where read_only came from, so a value that is typical of the arbiter's configuration must confirm it.
+        // SET GLOBAL hides where read_only came from, so a value that is typical of the arbiter's configuration must
+        // confirm it.
         this.startedFenced = isMysql()
                 ? isOn("skip_replica_start")
-                : !results.get(2).variable("READ_ONLY").equals("COMPILE-TIME") && variable("innodb_flush_log_at_trx_commit").equals("3");
+                : !results.get(2).variable("READ_ONLY").equals("COMPILE-TIME")
+                        && variable("innodb_flush_log_at_trx_commit").equals("3");
         this.channelRow = IntStream.range(0, channels.size())
-                .filter(row -> channelName(row).isEmpty() && !channels.text(row, translate("Source_Host")).isEmpty())
+                .filter(row -> channelName(row).isEmpty()
+                        && !channels.text(row, translate("Source_Host")).isEmpty())
                 .findFirst()
                 .orElse(-1);
     }
@@ -46,8 +49,10 @@ public final class SqlServerState {
     /** Reads the state before the deadline ({@link System#nanoTime}). Needs only the privilege to see the replica status. */
     public static SqlServerState read(MysqlConnection session, long deadlineNanos) throws MysqlException {
         String version = session.serverVersion();
-        String channelsSql = SqlDialect.ofVersion(version) == SqlDialect.MYSQL ? "SHOW REPLICA STATUS" : "SHOW ALL SLAVES STATUS;SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN"
-                + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME='READ_ONLY'";
+        String channelsSql = SqlDialect.ofVersion(version) == SqlDialect.MYSQL
+                ? "SHOW REPLICA STATUS"
+                : "SHOW ALL SLAVES STATUS;SELECT VARIABLE_NAME, GLOBAL_VALUE_ORIGIN"
+                        + " FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME='READ_ONLY'";
         return new SqlServerState(version, session.run("SHOW GLOBAL VARIABLES;" + channelsSql, deadlineNanos));
     }
 
@@ -92,10 +97,21 @@ public final class SqlServerState {
     /** The variables that the engine sets according to the member's role. */
     List<String> roleVariables() {
         return Stream.concat(
-                        Stream.of("source_enabled", "replica_enabled", "source_timeout", "source_wait_point", "source_wait_no_replica", "source_wait_for_replica_count")
+                        Stream.of(
+                                        "source_enabled",
+                                        "replica_enabled",
+                                        "source_timeout",
+                                        "source_wait_point",
+                                        "source_wait_no_replica",
+                                        "source_wait_for_replica_count")
                                 .map(this::semiSync),
                         isMysql()
-                                ? Stream.of("super_read_only", "read_only", "offline_mode", "clone_valid_donor_list", "clone_ssl_ca")
+                                ? Stream.of(
+                                        "super_read_only",
+                                        "read_only",
+                                        "offline_mode",
+                                        "clone_valid_donor_list",
+                                        "clone_ssl_ca")
                                 : Stream.of("read_only", "event_scheduler"))
                 .filter(variables::containsKey)
                 .toList();
@@ -136,7 +152,8 @@ public final class SqlServerState {
     }
 
     boolean hasOtherChannels() {
-        return IntStream.range(0, channels.size()).anyMatch(row -> !channelName(row).isEmpty());
+        return IntStream.range(0, channels.size())
+                .anyMatch(row -> !channelName(row).isEmpty());
     }
 
     private String channelName(int row) {
@@ -145,7 +162,9 @@ public final class SqlServerState {
 
     /** Replaces MySQL's terms in a column name or keyword with this server's. */
     String translate(String name) {
-        return isMysql() ? name : name.replace("Source", "Master").replace("SOURCE", "MASTER").replace("Replica", "Slave");
+        return isMysql()
+                ? name
+                : name.replace("Source", "Master").replace("SOURCE", "MASTER").replace("Replica", "Slave");
     }
 
     /** The statement that stops a thread of the default channel, or both if {@code thread} is empty. */
@@ -157,10 +176,14 @@ public final class SqlServerState {
     List<String> resumeSql(boolean defaultChannel) {
         List<String> statements = new ArrayList<>();
         for (int row = 0; row < channels.size(); row++) {
-            boolean receiver = !channels.text(row, translate("Replica_IO_Running")).equals("No");
-            boolean applier = !channels.text(row, translate("Replica_SQL_Running")).equals("No");
+            boolean receiver =
+                    !channels.text(row, translate("Replica_IO_Running")).equals("No");
+            boolean applier =
+                    !channels.text(row, translate("Replica_SQL_Running")).equals("No");
             if (channelName(row).isEmpty() == defaultChannel && (receiver || applier)) {
-                statements.add("START " + threadClause(channelName(row), receiver && applier ? "" : receiver ? "IO_THREAD" : "SQL_THREAD"));
+                statements.add("START "
+                        + threadClause(
+                                channelName(row), receiver && applier ? "" : receiver ? "IO_THREAD" : "SQL_THREAD"));
             }
         }
         return statements;
@@ -168,11 +191,15 @@ public final class SqlServerState {
 
     private String threadClause(String channel, String thread) {
         String name = SqlLiterals.quote(channel);
-        return isMysql() ? ("REPLICA " + thread).strip() + " FOR CHANNEL " + name : ("SLAVE " + name + " " + thread).strip();
+        return isMysql()
+                ? ("REPLICA " + thread).strip() + " FOR CHANNEL " + name
+                : ("SLAVE " + name + " " + thread).strip();
     }
 
     /** The statement that changes options of the default channel. */
     String changeSourceSql(String options) {
-        return isMysql() ? "CHANGE REPLICATION SOURCE TO " + options + " FOR CHANNEL ''" : "CHANGE MASTER TO " + options;
+        return isMysql()
+                ? "CHANGE REPLICATION SOURCE TO " + options + " FOR CHANNEL ''"
+                : "CHANGE MASTER TO " + options;
     }
 }

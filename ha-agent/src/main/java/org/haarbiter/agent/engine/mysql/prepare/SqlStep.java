@@ -42,13 +42,18 @@ record SqlStep(ServerChange change, Precondition precondition, List<String> stat
             cleanup.addAll(server.resumeSql(true));
         }
         statements.add("SET GLOBAL " + name + "=" + literal(to));
-        return new SqlStep(new ServerChange(name, from, to, Method.ONLINE, stage, reason), Precondition.NONE, statements, cleanup);
+        return new SqlStep(
+                new ServerChange(name, from, to, Method.ONLINE, stage, reason), Precondition.NONE, statements, cleanup);
     }
 
     /** Installs or uninstalls a MySQL plugin. Both write to a table, which super_read_only forbids; read_only stays on. */
     static SqlStep plugin(boolean superReadOnly, ServerChange change, String sql) {
         return superReadOnly
-                ? new SqlStep(change, Precondition.NONE, List.of("SET GLOBAL super_read_only=OFF", sql), List.of("SET GLOBAL super_read_only=ON"))
+                ? new SqlStep(
+                        change,
+                        Precondition.NONE,
+                        List.of("SET GLOBAL super_read_only=OFF", sql),
+                        List.of("SET GLOBAL super_read_only=ON"))
                 : new SqlStep(change, Precondition.NONE, List.of(sql), List.of());
     }
 

@@ -75,7 +75,8 @@ public final class ExternalTools {
                     .redirectErrorStream(true)
                     .redirectOutput(output.toFile())
                     .start();
-            ServerCommands.await(process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
+            ServerCommands.await(
+                    process, program.getFileName() + " --version", System.nanoTime() + VERSION_TIMEOUT_NANOS);
             return Files.readString(output, StandardCharsets.ISO_8859_1).strip();
         } catch (IOException e) {
             return String.valueOf(e.getMessage());
@@ -109,8 +110,8 @@ public final class ExternalTools {
                     .start();
             int exitCode = ServerCommands.await(process, operation + ": " + name, deadlineNanos);
             if (exitCode != 0) {
-                throw new EngineException(
-                        operation + ": " + name + " exited with code " + exitCode + ": " + ServerCommands.tail(errorLog));
+                throw new EngineException(operation + ": " + name + " exited with code " + exitCode + ": "
+                        + ServerCommands.tail(errorLog));
             }
         } catch (IOException e) {
             throw new EngineException(operation + ": " + name + ": " + e.getMessage(), e);

@@ -107,7 +107,10 @@ public final class ExternalChannel implements AutoCloseable {
         }
         try {
             connection.withSession(server, deadline, session -> {
-                boolean readOnly = !session.run("SELECT @@global.read_only", deadline).get(0).text(0, 0).equals("0");
+                boolean readOnly = !session.run("SELECT @@global.read_only", deadline)
+                        .get(0)
+                        .text(0, 0)
+                        .equals("0");
                 boolean exists = exists(session, deadline);
                 // Cleared before suspended is read: a concurrent suspend then either prevents the start or stops it.
                 absentFrom = null;
@@ -115,7 +118,8 @@ public final class ExternalChannel implements AutoCloseable {
                     delete(session, server, deadline);
                 } else if (!hasSource && !(exists && started)) {
                     session.run(
-                            (exists ? stopSql() + ";" : "") + dialect.configureSql(channel) + ";" + dialect.startSql(name),
+                            (exists ? stopSql() + ";" : "") + dialect.configureSql(channel) + ";"
+                                    + dialect.startSql(name),
                             deadline);
                     started = true;
                     LOG.info("started channel {}", channel);

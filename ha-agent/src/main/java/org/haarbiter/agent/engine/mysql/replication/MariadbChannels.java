@@ -52,7 +52,8 @@ public final class MariadbChannels implements UnmanagedChannels.Dialect {
 
     @Override
     public String configureSql(ExternalChannelSettings channel) {
-        return "CHANGE MASTER " + SqlLiterals.quote(channel.name()) + " TO MASTER_HOST=" + SqlLiterals.quote(channel.source().host())
+        return "CHANGE MASTER " + SqlLiterals.quote(channel.name()) + " TO MASTER_HOST="
+                + SqlLiterals.quote(channel.source().host())
                 + ", MASTER_PORT=" + channel.source().port()
                 + ", MASTER_USER=" + SqlLiterals.quote(channel.credentials().user())
                 + ", MASTER_PASSWORD=" + SqlLiterals.quote(channel.credentials().password())

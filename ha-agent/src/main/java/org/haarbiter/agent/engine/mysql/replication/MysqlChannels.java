@@ -53,7 +53,8 @@ public final class MysqlChannels implements UnmanagedChannels.Dialect {
 
     @Override
     public String configureSql(ExternalChannelSettings channel) {
-        return "CHANGE REPLICATION SOURCE TO SOURCE_HOST=" + SqlLiterals.quote(channel.source().host())
+        return "CHANGE REPLICATION SOURCE TO SOURCE_HOST="
+                + SqlLiterals.quote(channel.source().host())
                 + ", SOURCE_PORT=" + channel.source().port()
                 + ", SOURCE_USER=" + SqlLiterals.quote(channel.credentials().user())
                 + ", SOURCE_PASSWORD=" + SqlLiterals.quote(channel.credentials().password())

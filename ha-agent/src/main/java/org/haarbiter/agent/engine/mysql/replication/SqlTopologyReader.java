@@ -25,7 +25,8 @@ public final class SqlTopologyReader {
             + " ('server_id','server_uuid','hostname','port','datadir','version','read_only','log_bin','gtid_mode')";
 
     /** Without the PROCESS privilege, this returns no rows. */
-    private static final String DUMP_THREADS_SQL = "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' ORDER BY HOST";
+    private static final String DUMP_THREADS_SQL =
+            "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' ORDER BY HOST";
 
     private SqlTopologyReader() {}
 
@@ -59,7 +60,10 @@ public final class SqlTopologyReader {
         hosts.forEach(host -> ports.forEach(port -> candidates.add(new HostPort(host, port))));
         return new TopologyNode(
                 address,
-                Stream.of("server_id", "server_uuid", "hostname", "port", "datadir").map(variables::variable).toList().toString(),
+                Stream.of("server_id", "server_uuid", "hostname", "port", "datadir")
+                        .map(variables::variable)
+                        .toList()
+                        .toString(),
                 Long.toString(variables.number("server_id", 0)),
                 dialect.name().toLowerCase(Locale.ROOT),
                 TextSanitizer.sanitize(variables.variable("version")).replaceFirst("-.*", ""),
@@ -71,9 +75,11 @@ public final class SqlTopologyReader {
     }
 
     /** Empty without the privilege for it, which allows more than a monitoring account should have. */
-    private static QueryResult registeredReplicas(MysqlConnection session, boolean mysql, long deadline) throws MysqlException {
+    private static QueryResult registeredReplicas(MysqlConnection session, boolean mysql, long deadline)
+            throws MysqlException {
         try {
-            return session.run(mysql ? "SHOW REPLICAS" : "SHOW SLAVE HOSTS", deadline).get(0);
+            return session.run(mysql ? "SHOW REPLICAS" : "SHOW SLAVE HOSTS", deadline)
+                    .get(0);
         } catch (MysqlException e) {
             if (e.code() != MysqlException.MISSING_PRIVILEGE) {
                 throw e;
@@ -83,7 +89,8 @@ public final class SqlTopologyReader {
     }
 
     private static @Nullable Position position(QueryResult variables, QueryResult gtids, boolean mysql) {
-        if (!variables.variable("log_bin").equals("ON") || (mysql && !variables.variable("gtid_mode").equals("ON"))) {
+        if (!variables.variable("log_bin").equals("ON")
+                || (mysql && !variables.variable("gtid_mode").equals("ON"))) {
             return null;
         }
         return mysql

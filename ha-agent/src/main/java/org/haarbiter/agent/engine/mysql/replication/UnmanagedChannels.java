@@ -102,7 +102,9 @@ public final class UnmanagedChannels implements AutoCloseable {
 
     /** The channels that the last probe found, without the one that moves with the primary. */
     public List<Channel> current() {
-        return current.stream().filter(channel -> !channel.name().equals(movingChannel)).toList();
+        return current.stream()
+                .filter(channel -> !channel.name().equals(movingChannel))
+                .toList();
     }
 
     /** Records the channels whose settings were lost when a rebuild replaced this server's data. */
@@ -124,10 +126,10 @@ public final class UnmanagedChannels implements AutoCloseable {
     /** The warning about a stopped channel. */
     public static Problem stoppedProblem(Channel channel, Dialect dialect) {
         return Problem.warning(
-                        ProblemCode.EXTERNAL_CHANNEL_STOPPED,
-                        "Channel " + channel.name() + " from " + channel.source() + " is stopped"
-                                + (channel.errno() == 0 ? "" : " by error " + channel.errno()) + ".",
-                        "Run: " + dialect.startSql(channel.name()));
+                ProblemCode.EXTERNAL_CHANNEL_STOPPED,
+                "Channel " + channel.name() + " from " + channel.source() + " is stopped"
+                        + (channel.errno() == 0 ? "" : " by error " + channel.errno()) + ".",
+                "Run: " + dialect.startSql(channel.name()));
     }
 
     /** The warning about a primary's channel that a switch would leave behind. */

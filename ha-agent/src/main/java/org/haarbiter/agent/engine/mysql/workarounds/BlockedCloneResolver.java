@@ -149,7 +149,8 @@ final class BlockedCloneResolver implements AutoCloseable {
             throws MysqlException {
         lockConnection.withSession(server, deadline, session -> {
             if (!lockRequested) {
-                plugins = SemiSyncPlugins.of(session.run(SemiSyncPlugins.SQL, deadline).get(0));
+                plugins = SemiSyncPlugins.of(
+                        session.run(SemiSyncPlugins.SQL, deadline).get(0));
                 session.run("SET SESSION lock_wait_timeout=60", deadline);
                 lockRequested = true;
                 session.send("FLUSH TABLES WITH READ LOCK;" + plugins.translate(ENABLE_SEMI_SYNC));

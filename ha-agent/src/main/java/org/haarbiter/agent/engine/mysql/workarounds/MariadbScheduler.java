@@ -69,10 +69,17 @@ public final class MariadbScheduler {
             suspended = running;
         } else if (primary && events > 0 && !runningEvents.hasSource()) {
             String message = "event_scheduler is OFF, so " + events + " event(s) do not run on the primary.";
-            found.addProblem(runningEvents.isManaged()
-                    ? Problem.info(ProblemCode.EVENTS_NOT_RUNNING, message, "If they should run, run: SET GLOBAL event_scheduler=ON")
-                    : Problem.warning(ProblemCode.EVENTS_NOT_RUNNING, message,
-                            EventScheduler.MANAGE_REMEDY + " and turn the scheduler on. Otherwise disable or drop them."));
+            found.addProblem(
+                    runningEvents.isManaged()
+                            ? Problem.info(
+                                    ProblemCode.EVENTS_NOT_RUNNING,
+                                    message,
+                                    "If they should run, run: SET GLOBAL event_scheduler=ON")
+                            : Problem.warning(
+                                    ProblemCode.EVENTS_NOT_RUNNING,
+                                    message,
+                                    EventScheduler.MANAGE_REMEDY
+                                            + " and turn the scheduler on. Otherwise disable or drop them."));
         }
     }
 }
