@@ -73,9 +73,12 @@ class DiskFullTest {
         }
         fill(mount.resolve("filler"));
         String large = "x".repeat(100_000);
-        for (int i = 0; victim.state.fatalError.get() == null && i < 1000; i++) {
+        // The periodic disk probe may report first. Only a failed append makes this node step down.
+        boolean failed = false;
+        for (int i = 0; !failed && i < 1000; i++) {
             CompletableFuture<Long> entry = victim.propose(large + i);
             await("a response", entry::isDone);
+            failed = entry.isCompletedExceptionally();
         }
         await("the fatal error", () -> victim.state.fatalError.get() != null);
         assertThat(victim.state.fatalError.get())
