@@ -50,8 +50,9 @@ class JsonRecordReaderTest {
                 5);
         assertThat(reader.read(new ObjectMapper().writeValueAsString(log), AuditLogView.class))
                 .isEqualTo(log);
-        GroupSettings settings =
-                new GroupSettings(new PolicyPatch("bounded", 100L, null, null, 3L, null, null, null, null), List.of());
+        TreeMap<String, Long> priorities = new TreeMap<>(Map.of("db-2", 10L));
+        PolicyPatch policy = new PolicyPatch("bounded", 100L, null, null, 3L, null, null, null, priorities);
+        GroupSettings settings = new GroupSettings(policy, List.of());
         assertThat(reader.read(new ObjectMapper().writeValueAsString(settings), GroupSettings.class))
                 .isEqualTo(settings);
     }
