@@ -119,6 +119,7 @@ final class AgentJoin {
         if (!HostChanges.unitProperty(given, "ActiveState").equals("active")) {
             throw new JoinException("--unit must name the server's service, but " + given + " is not active.");
         }
+        process.requireControlGroup(given, HostChanges.unitProperty(given, "ControlGroup"));
         return HostChanges.unitProperty(given, "Id");
     }
 

@@ -126,6 +126,16 @@ record ListeningProcess(int pid, List<String> arguments, List<Path> unixSockets,
         }
     }
 
+    /** Throws unless the process is in the unit's control group, which no other user's process can enter. */
+    void requireControlGroup(String unit, String controlGroup) throws IOException, JoinException {
+        if (controlGroup.isEmpty()
+                || Files.readAllLines(proc(pid, "cgroup")).stream()
+                        .noneMatch(line -> (line.split(":", 3)[2] + "/").startsWith(controlGroup + "/"))) {
+            throw new JoinException(
+                    "--unit must name the server's service, but " + this + " is not part of " + unit + ".");
+        }
+    }
+
     String group() throws IOException {
         return Files.readAttributes(proc(pid, ""), PosixFileAttributes.class)
                 .group()

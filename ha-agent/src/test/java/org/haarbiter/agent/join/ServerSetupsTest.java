@@ -43,6 +43,18 @@ class ServerSetupsTest {
     }
 
     @Test
+    void rejectsAProcessOfAnotherUnit() throws Exception {
+        ListeningProcess self = server((int) ProcessHandle.current().pid(), 3306);
+        self.requireControlGroup(
+                "own.service",
+                Files.readAllLines(Path.of("/proc/self/cgroup")).get(0).split(":", 3)[2]);
+        for (String other : List.of("/system.slice/other.service", "")) {
+            assertThatThrownBy(() -> self.requireControlGroup("other.service", other))
+                    .hasMessageContaining("not part of other.service");
+        }
+    }
+
+    @Test
     void readsListeningSockets() throws Exception {
         InetAddress loopback = InetAddress.getLoopbackAddress();
         try (ServerSocket socket = new ServerSocket(0, 1, loopback)) {

@@ -70,8 +70,14 @@ record MasterHost(@Nullable Path directory) {
     private static void createDirectory(Path path, String permissions) throws IOException {
         if (!Files.isDirectory(path)) {
             createDirectory(path.resolveSibling(""), "rwxr-xr-x");
-            Files.setPosixFilePermissions(Files.createDirectory(path), PosixFilePermissions.fromString(permissions));
+            setPermissions(Files.createDirectory(path), permissions);
         }
+    }
+
+    /** Throws for a link: the service user may own the parent, and replace a new directory with one. */
+    static void setPermissions(Path path, String permissions) throws IOException {
+        Files.getFileAttributeView(path, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+                .setPermissions(PosixFilePermissions.fromString(permissions));
     }
 
     /** Writes the settings beside their final place, and returns that file. Throws if they are invalid. */
