@@ -133,9 +133,10 @@ final class PreparationRunner implements AutoCloseable {
                 }
                 planned = instance;
                 changes = preparer.plan(task.purpose(), PLAN_TIMEOUT);
-                replicas = task.id() == 0 && task.purpose() == Purpose.ADOPTION
-                        ? preparer.connectedReplicas(PLAN_TIMEOUT)
-                        : List.of();
+                boolean listsReplicas = task.purpose() == Purpose.ADOPTION
+                        ? task.id() == 0
+                        : role == TargetRole.OBSERVE && isPrimary(report);
+                replicas = listsReplicas ? preparer.connectedReplicas(PLAN_TIMEOUT) : List.of();
                 if (task.action() == Action.APPLY_ONLINE
                         && changes.stream()
                                 .anyMatch(

@@ -79,6 +79,9 @@ final class GroupTracker {
     /** The proposed entry that is being committed. */
     private @Nullable LogEntry pending;
 
+    /** The epoch that this master has proposed to replace; any later one confirms the log. */
+    private long outdatedEpoch = Long.MAX_VALUE;
+
     private long nextEvaluationNanos = Long.MAX_VALUE;
     private long epoch = -1;
     private @Nullable Phase phase;
@@ -270,7 +273,7 @@ final class GroupTracker {
     private void confirmLogByPrimary(Group group) {
         ReceivedReport primary = reports.get(group.primary());
         if (primary != null
-                && primary.report().writable()
+                && epochs.isManagedWriter(group, primary.report())
                 && primary.report().instance().equals(group.primaryInstance())) {
             epochs.confirm();
         }
@@ -385,6 +388,9 @@ final class GroupTracker {
             epochs = new EpochReports();
             clearReports();
         }
+        if (group.epoch() > outdatedEpoch) {
+            epochs.confirm();
+        }
         confirmLogByPrimary(group);
         backoff.reset();
         if (previous == null || !previous.primary().equals(group.primary())) {
@@ -488,11 +494,13 @@ final class GroupTracker {
 
     void onProposed(LogEntry entry, long nowNanos) {
         pending = entry;
-        // Until the entry is committed, the goals would still make the outdated primary a second writer.
-        boolean outdated = adopted != null && epochs.hasUnmanagedWriter(adopted);
-        if (!outdated
-                && (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted)) {
-            epochs.confirm();
+        if (entry instanceof SwitchEntries.SwitchStarted || entry instanceof MemberEntries.GroupAdopted) {
+            if (adopted != null && epochs.hasUnmanagedRoles(adopted)) {
+                // Until the entry is committed, the goals would still make the outdated primary a second writer.
+                outdatedEpoch = adopted.epoch();
+            } else {
+                epochs.confirm();
+            }
         }
         backoff.reset();
         switchTimes.onProposed(nowNanos);

@@ -55,7 +55,7 @@ final class MutantCatalog {
                     "restored masters act before enough agents have reported",
                     "2 epochs are monotonic",
                     master("observed/EpochReports"),
-                    "return confirmed || (enoughReported(group) && !hasUnmanagedWriter(group));",
+                    "return confirmed || (enoughReported(group) && !hasUnmanagedRoles(group));",
                     "return true;"),
             mutant(
                     ExtraFaults.RESTORED_MASTERS,

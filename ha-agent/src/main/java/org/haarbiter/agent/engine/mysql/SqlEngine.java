@@ -291,16 +291,23 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException {
-        rebuilds.requireCompleteData("enabling writes");
-        recordOriginals();
-        trackWritability(() -> {
-            enableWrites(request, leaseValid, timeout);
-            externalChannel.resume();
-            stallResolver.onPromoted();
-            stallResolver.onRequiredAcksSet();
-            scheduleChannelRestart();
-            return null;
-        });
+        if (!local.shutdownLock().tryLock()) {
+            throw new EngineException("enabling writes: the server is being restarted");
+        }
+        try {
+            rebuilds.requireCompleteData("enabling writes");
+            recordOriginals();
+            trackWritability(() -> {
+                enableWrites(request, leaseValid, timeout);
+                externalChannel.resume();
+                stallResolver.onPromoted();
+                stallResolver.onRequiredAcksSet();
+                scheduleChannelRestart();
+                return null;
+            });
+        } finally {
+            local.shutdownLock().unlock();
+        }
     }
 
     @Override

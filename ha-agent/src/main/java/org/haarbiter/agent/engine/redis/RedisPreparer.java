@@ -365,6 +365,7 @@ final class RedisPreparer implements ServerPreparer {
 
     @Override
     public void finishRelease() throws EngineException {
+        sentinels.requireRestored();
         originals.delete();
         beforeFirstCommand = null;
         recorded = false;

@@ -43,6 +43,9 @@ final class SentinelHandover {
     private static final String ADOPTION_REMEDY =
             "Every Sentinel must remove the group, or it could fail it over too. Start that"
                     + " Sentinel. If it no longer exists, run SENTINEL RESET on the others.";
+    private static final String REMOVAL_REMEDY = "Start that Sentinel. If it no longer exists, discard the saved list:"
+            + " run 'hactl release' with server.restore-sentinels: false for each agent, and adopt the group again"
+            + " (docs/how-to/redis-sentinel.md).";
     private static final String RELEASE_REMEDY = "Start that Sentinel. To release the group without its Sentinels, set"
             + " server.restore-sentinels: false for each agent of the group.";
 
@@ -141,7 +144,7 @@ final class SentinelHandover {
                         .collect(Collectors.toSet()))) {
             sentinels = discovery.identify(subscribers, deadline);
         }
-        List<SentinelMonitor> monitors = readIfStable(sentinels.values(), deadline);
+        List<SentinelMonitor> monitors = readIfStable(sentinels.values(), ADOPTION_REMEDY, deadline);
         if (monitors.size() < sentinels.size()) {
             throw new EngineException(
                     "A Sentinel is connected to this server, but the one at its announced address does not monitor"
@@ -172,12 +175,12 @@ final class SentinelHandover {
     }
 
     /** The settings of the Sentinels that monitor the group. Throws if they may be failing it over: none would finish that. */
-    private List<SentinelMonitor> readIfStable(Collection<SentinelMonitor> sentinels, long deadline)
+    private List<SentinelMonitor> readIfStable(Collection<SentinelMonitor> sentinels, String remedy, long deadline)
             throws EngineException {
         List<SentinelMonitor> monitors = new ArrayList<>();
         Set<String> primaries = new TreeSet<>();
         for (SentinelMonitor sentinel : sentinels) {
-            Object reply = send(sentinel, ADOPTION_REMEDY, deadline, "MASTER");
+            Object reply = send(sentinel, remedy, deadline, "MASTER");
             if (reply == null) {
                 continue;
             }
@@ -222,8 +225,8 @@ final class SentinelHandover {
         if (progress() != Progress.SAVED) {
             return;
         }
-        for (SentinelMonitor monitor : readIfStable(saved(), deadline)) {
-            if (send(monitor, ADOPTION_REMEDY, deadline, "REMOVE") != null) {
+        for (SentinelMonitor monitor : readIfStable(saved(), REMOVAL_REMEDY, deadline)) {
+            if (send(monitor, REMOVAL_REMEDY, deadline, "REMOVE") != null) {
                 LOG.info("changed {}: SENTINEL REMOVE {}", monitor, monitor.name());
             }
         }
@@ -234,6 +237,18 @@ final class SentinelHandover {
         }
         announced = Map.of();
         originals.put(PROGRESS_KEY, Progress.REMOVED.name());
+    }
+
+    /** Throws if this member's saved settings are still needed, because the primary's agent has not restored them. */
+    void requireRestored() throws EngineException {
+        for (SentinelMonitor monitor : toRestore()) {
+            if (send(monitor, RELEASE_REMEDY, System.nanoTime() + REQUEST_NANOS, "MASTER") == null) {
+                throw new EngineException("The group '" + monitor.name() + "' was not handed back to " + monitor
+                        + ", probably because the primary joined after the adoption. Run SENTINEL MONITOR and SENTINEL"
+                        + " SET there, with the values in the file original-settings in " + settings.stateDirectory()
+                        + ", or set server.restore-sentinels: false for each agent of the group.");
+            }
+        }
     }
 
     // Release. Only the primary's agent calls these methods, so that no Sentinel gets an outdated address.

@@ -3,13 +3,11 @@ package org.haarbiter.master.core.commands;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -94,6 +92,17 @@ public final class TransitionCommands {
                 purpose,
                 running == null ? 0 : running.taskId(),
                 purpose == Purpose.ADOPTION ? snapshot.reports().keySet() : Set.of());
+        if (running != null
+                && running.purpose() == Purpose.RELEASE
+                && purpose == Purpose.ADOPTION
+                && snapshot.group() == null) {
+            // The checks below need the plans for an adoption, which the agents do not report during a release.
+            return new Assessment(
+                    State.REJECTED,
+                    "a release is restoring the servers' settings (finish it with 'hactl release " + snapshot.name()
+                            + "' first)",
+                    members);
+        }
         if (running != null) {
             return new Assessment(State.READY, "", members);
         }
@@ -165,13 +174,12 @@ public final class TransitionCommands {
         if (broken != null) {
             return broken + " (repair its replication first)";
         }
-        String primary = members.primary();
-        List<String> connected = Objects.requireNonNull(members.status(primary)).replicas();
-        if (connected.isEmpty()) {
-            connected = members.report(primary).ackStatus().replicas().connections().stream()
-                    .map(ReplicaConnections.Connection::describe)
-                    .toList();
+        String restartObstacle = members.restartObstacle();
+        if (restartObstacle != null) {
+            return restartObstacle;
         }
+        String primary = members.primary();
+        List<String> connected = members.connectedReplicas(primary);
         int managed = members.names().size() - 1;
         return ignoreUnmanaged || connected.size() <= managed
                 ? null

@@ -8,8 +8,10 @@ import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.Phase;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,16 +28,17 @@ public final class EpochReports {
         private final HostPort address;
         private EpochStamp stamp = EpochStamp.NONE;
         private long probedAfterSequence = -1;
-        private boolean writable;
+        private MemberReport report;
 
         /** When the agent last appeared, or reported a new stamp or a new response from any leader. */
         private long changedNanos;
 
         private long arrivedNanos;
 
-        AgentStamp(String member, HostPort address) {
-            this.address = address;
-            this.member = member;
+        AgentStamp(MemberReport report) {
+            this.address = report.address();
+            this.member = report.member();
+            this.report = report;
         }
     }
 
@@ -45,10 +48,8 @@ public final class EpochReports {
     /** Records a heartbeat, and returns true if it has a newer stamp than the agent reported before. */
     public boolean record(Heartbeat heartbeat, long arrivedNanos, long timeoutNanos) {
         MemberReport memberReport = heartbeat.report();
-        AgentStamp agent = agents.touch(
-                memberReport.member(),
-                memberReport.agentName(),
-                () -> new AgentStamp(memberReport.member(), memberReport.address()));
+        AgentStamp agent =
+                agents.touch(memberReport.member(), memberReport.agentName(), () -> new AgentStamp(memberReport));
         EpochStamp stamp = memberReport.peerLeaseStatus().stamp();
         boolean newer = stamp.isAfter(agent.stamp) && stamp.epoch() <= MAX_EPOCH;
         if (newer) {
@@ -61,7 +62,7 @@ public final class EpochReports {
             agent.changedNanos = arrivedNanos;
         }
         agent.arrivedNanos = arrivedNanos;
-        agent.writable = memberReport.writable();
+        agent.report = memberReport;
         return newer;
     }
 
@@ -80,14 +81,48 @@ public final class EpochReports {
 
     /** True if decisions may be based on the log, provided that no agent is {@linkplain #unknownTo ahead of it}. */
     public boolean isConfirmed(Group group) {
-        return confirmed || (enoughReported(group) && !hasUnmanagedWriter(group));
+        return confirmed || (enoughReported(group) && !hasUnmanagedRoles(group));
     }
 
-    /** True if the log is unconfirmed, no agent has a stamp (as after a release), and a member other than its primary is writable. */
-    public boolean hasUnmanagedWriter(Group group) {
-        return !confirmed
-                && agents.values().stream().allMatch(agent -> agent.stamp.epoch() == 0)
-                && agents.values().stream().anyMatch(agent -> agent.writable && !agent.member.equals(group.primary()));
+    /**
+     * True if the log is unconfirmed, and the servers' roles were changed without the masters, as after a release. A
+     * release deletes the stamps of the agents that take part, so no stamp shows such a change.
+     */
+    public boolean hasUnmanagedRoles(Group group) {
+        if (confirmed) {
+            return false;
+        }
+        SortedMap<String, EpochStamp> stamps = stamps();
+        boolean noStamps = newest(stamps).epoch() == 0;
+        return agents.values().stream().anyMatch(agent -> {
+            boolean stamped = hasStamp(stamps, agent.member);
+            if (agent.member.equals(group.primary())) {
+                return wasDemoted(group, agent.report, stamped);
+            }
+            // A new server that is about to join a managed group may be writable too.
+            boolean released =
+                    !stamped && agent.report.serverReached() && group.members().containsKey(agent.member);
+            return agent.report.writable() && (noStamps || released);
+        });
+    }
+
+    private static boolean wasDemoted(Group group, MemberReport primary, boolean stamped) {
+        if (!(group.phase() instanceof Phase.Steady)
+                || primary.state() != ServerState.RUNNING
+                || primary.writableEpoch() > 0) {
+            return false;
+        }
+        boolean replicates = primary.source() != null
+                && primary.receiving()
+                && !group.positionKind().streamed();
+        return replicates
+                || (!stamped && !primary.writable() && primary.instance().equals(group.primaryInstance()));
+    }
+
+    /** True if the log's primary is writable and needs a lease for that, which a released server does not. */
+    public boolean isManagedWriter(Group group, MemberReport primary) {
+        return primary.writable()
+                && (primary.writableEpoch() > 0 || (hasStamp(stamps(), primary.member()) && !hasUnmanagedRoles(group)));
     }
 
     /**

@@ -30,7 +30,7 @@ public final class LogRecovery {
         Group group = snapshot.group();
         return group != null
                 && (!snapshot.epochs().unknownTo(group).isEmpty()
-                        || snapshot.epochs().hasUnmanagedWriter(group));
+                        || snapshot.epochs().hasUnmanagedRoles(group));
     }
 
     /** {@link Rule#LOG_OUTDATED}. */
@@ -87,10 +87,10 @@ public final class LogRecovery {
                 .filter(member -> !stamps.containsKey(member))
                 .toList();
         Remedy promote = Remedy.manualAdoption(snapshot, "", "If no other member has newer data");
-        if (snapshot.epochs().hasUnmanagedWriter(group)) {
+        if (snapshot.epochs().hasUnmanagedRoles(group)) {
             return new Block(
-                    "no agent has a role, and a member other than " + group.primary()
-                            + " is writable; the log may have been restored from a backup that predates a release",
+                    group.primary() + " was demoted without the masters, or another member is writable;"
+                            + " the log may have been restored from a backup that predates a release",
                     promote);
         }
         return new Block(
@@ -221,6 +221,6 @@ public final class LogRecovery {
                             .withStamp(group.stamp())
                     : null;
         }
-        return goal.role() == TargetRole.PRIMARY && member.report().writable() ? goal : null;
+        return goal.role() == TargetRole.PRIMARY && epochs.isManagedWriter(group, member.report()) ? goal : null;
     }
 }

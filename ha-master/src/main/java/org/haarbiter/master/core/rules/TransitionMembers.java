@@ -12,6 +12,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -88,6 +89,16 @@ public final class TransitionMembers {
     /** The members that have a pending change with this method, in a new set. */
     public SortedSet<String> needing(Method method) {
         return matching(member -> changes(member).stream().anyMatch(change -> change.method() == method));
+    }
+
+    /** Describes the replicas that are connected to a member that has reported its result of the task. */
+    public List<String> connectedReplicas(String member) {
+        List<String> listed = Objects.requireNonNull(status(member), member).replicas();
+        return listed.isEmpty()
+                ? report(member).ackStatus().replicas().connections().stream()
+                        .map(ReplicaConnections.Connection::describe)
+                        .toList()
+                : listed;
     }
 
     /** True if every member has reported its result of the task. */
@@ -171,6 +182,24 @@ public final class TransitionMembers {
         SortedSet<String> others =
                 matching(member -> !member.equals(primary) && report(member).electable());
         return others.isEmpty() || !needing(Method.RESTART).contains(primary) ? primary : others.first();
+    }
+
+    /**
+     * Why the restart of a replica would block commits before the group is adopted; null if none would. The masters do
+     * not turn an operator's own semi-sync off. All members must be running.
+     */
+    public @Nullable String restartObstacle() {
+        String primary = primary();
+        if (snapshot.group() != null
+                || primary.isEmpty()
+                || needing(Method.RESTART).stream().allMatch(primary::equals)) {
+            return null;
+        }
+        MemberReport report = report(primary);
+        return report.requiredAcks() > 0 && report.syncReplicas() <= report.requiredAcks()
+                ? "commits on " + primary + " wait for all its semi-sync replicas, and would hang while one restarts"
+                        + " (lower its semi-sync timeout to a second, or add a semi-sync replica)"
+                : null;
     }
 
     /** True if the member, which must have reported, lags on purpose. */

@@ -33,6 +33,9 @@ public final class TransitionPlanner {
 
     private static final long SWITCHOVER_RETRY_NANOS = Timeouts.nanos(5_000);
 
+    /** Obstacles are normal for this long after a restart or a suspension of the acks. */
+    private static final long RESUME_ACKS_NANOS = Timeouts.nanos(10_000);
+
     /**
      * The next step.
      *
@@ -54,7 +57,30 @@ public final class TransitionPlanner {
     /** The next step of a transition that is in progress. */
     public static NextStep next(GroupSnapshot snapshot, Transition transition) {
         TransitionPlanner planner = new TransitionPlanner(snapshot, transition);
-        return transition.stage() == Stage.DETACHING ? planner.detach() : planner.proceed();
+        return transition.stage() == Stage.DETACHING
+                ? planner.detach()
+                : planner.resumeAcksIfBlocked(planner.proceed());
+    }
+
+    /** A transition may stay blocked for days, and the group must not be unprotected while its replicas are healthy. */
+    private NextStep resumeAcksIfBlocked(NextStep next) {
+        if (!next.blocked()
+                || !acksSuspended()
+                || snapshot.pause() != null
+                || !members.allAnswered()
+                || members.notRunning() != null
+                || members.notReplicating() != null) {
+            return next;
+        }
+        long settledNanos = snapshot.nowNanos() - RESUME_ACKS_NANOS;
+        boolean settled = snapshot.timestamps().overridesSinceNanos() <= settledNanos
+                && snapshot.reports().values().stream()
+                        .allMatch(report -> report.since().stateNanos() <= settledNanos);
+        // The task stays the same, so that the agents keep reporting its error.
+        return settled
+                ? new NextStep(
+                        advance(Stage.RUNNING, transition.assignment(), false).entry(), Transition.ACKS_RESUMED, false)
+                : next;
     }
 
     private NextStep proceed() {
@@ -260,6 +286,19 @@ public final class TransitionPlanner {
         }
         SortedSet<String> receiving =
                 members.matching(member -> members.report(member).receiving());
+        SortedSet<String> leftOut = new TreeSet<>(
+                released == null
+                        ? snapshot.reports().keySet()
+                        : released.members().keySet());
+        leftOut.removeAll(members.names());
+        String primary = members.primary();
+        if (!leftOut.isEmpty()
+                && members.needing(Method.ONLINE).contains(primary)
+                && members.report(primary).positionKind().gtidBased()
+                && members.connectedReplicas(primary).size() > receiving.size()) {
+            return "the agent of " + leftOut.first() + " does not report, but its server may still replicate from "
+                    + primary + "; start that agent, or disconnect the replicas that have no agent";
+        }
         if (receiving.isEmpty()
                 || members.needing(Method.ONLINE).isEmpty()
                 || !members.matching(member -> AdoptionRule.isRoot(members.report(member)))
@@ -316,7 +355,8 @@ public final class TransitionPlanner {
                 && GoalPlanner.caughtUpReplicasWithout(snapshot, member) < group.desiredAcks()) {
             return waiting("waiting for the replicas other than " + member + " to catch up");
         }
-        return restart(member);
+        String obstacle = members.restartObstacle();
+        return obstacle == null ? restart(member) : blocked(obstacle);
     }
 
     private NextStep restart(String member) {
@@ -383,8 +423,7 @@ public final class TransitionPlanner {
     private NextStep setAcksSuspended(boolean suspended) {
         return advance(
                 Stage.RUNNING,
-                Assignment.plan(
-                        suspended ? "writes no longer depend on a replica" : "writes depend on a replica again"),
+                Assignment.plan(suspended ? "writes no longer depend on a replica" : Transition.ACKS_RESUMED),
                 suspended);
     }
 

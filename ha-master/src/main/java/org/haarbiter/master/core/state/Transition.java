@@ -26,6 +26,9 @@ public record Transition(
         SortedSet<String> restarted,
         int switchovers) {
 
+    /** Describes the step that ends a suspension of the acks. */
+    public static final String ACKS_RESUMED = "writes depend on a replica again";
+
     /** Copies the names. */
     public Transition {
         restarted = Collections.unmodifiableSortedSet(new TreeSet<>(restarted));

@@ -71,14 +71,20 @@ public final class TransitionEntries {
                     || (current == null && state.group(group) != null)) {
                 return state;
             }
-            ClusterState next = state.withTransition(group, before.advance(stage, assignment, index));
+            boolean onlyResumesAcks = current != null
+                    && current.maintenance().overrides().acksSuspended()
+                    && !acksSuspended
+                    && stage == before.stage()
+                    && assignment.equals(before.assignment());
+            ClusterState next =
+                    onlyResumesAcks ? state : state.withTransition(group, before.advance(stage, assignment, index));
             AuditEvent event = event(
                     index,
                     this,
                     epoch,
                     kind(before, stage == Transition.Stage.DONE ? "completed" : "step"),
                     before.request().actor(),
-                    assignment.description(),
+                    onlyResumesAcks ? Transition.ACKS_RESUMED : assignment.description(),
                     details());
             return current == null
                     ? next.withEvent(event)

@@ -83,7 +83,10 @@ public final class LocalServer {
         return monitor.requireAlive();
     }
 
-    /** Keeps a planned shutdown and a repoint apart: MySQL 8.0 can hang if it is stopped during START REPLICA. */
+    /**
+     * Keeps a planned shutdown apart from a promotion, and from a repoint: MySQL 8.0 can hang if it is stopped during
+     * START REPLICA.
+     */
     public ReentrantLock shutdownLock() {
         return shutdownLock;
     }

@@ -6,7 +6,6 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.agent.engine.EngineException;
-import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.mysql.checks.RequiredSetting;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
 import org.haarbiter.agent.engine.mysql.client.MysqlConnection;
@@ -40,21 +39,27 @@ final class ServerRestart {
         this.deadline = deadline;
     }
 
+    /** Waits until the server has no replicated temporary tables, or is writable, which {@link #prepare} rejects. */
+    void awaitNoTemporaryTables(SqlServerState server, MysqlConnection session) throws EngineException, MysqlException {
+        String counter = server.translate("Replica_open_temp_tables");
+        while (session.run("SHOW GLOBAL STATUS LIKE '" + counter + "'", deadline)
+                                .get(0)
+                                .number(counter, 0)
+                        > 0
+                && SqlServerState.read(session, deadline).isOn("read_only")) {
+            OnlineChanges.pause(
+                    "the replica has no temporary tables, which a restart would lose; reconnect the clients that created them",
+                    deadline);
+        }
+    }
+
     /** Checks that the server may be restarted, and stores what is carried over. */
     void prepare(SqlServerState server, MysqlConnection session, boolean resumeReplication)
             throws EngineException, MysqlException {
         if (!server.isOn("read_only")) {
             throw new EngineException("the server is not restarted, because it is writable");
         }
-        String counter = server.translate("Replica_open_temp_tables");
-        while (session.run("SHOW GLOBAL STATUS LIKE '" + counter + "'", deadline)
-                        .get(0)
-                        .number(counter, 0)
-                > 0) {
-            OnlineChanges.pause(
-                    "the replica has no temporary tables, which a restart would lose; reconnect the clients that created them",
-                    deadline);
-        }
+
         if (originals.read().has(SqlOriginals.RESTART_VARIABLES)) {
             return;
         }
@@ -79,22 +84,20 @@ final class ServerRestart {
                         .collect(Collectors.joining("\n")));
     }
 
-    /** Stops the server if it runs, starts it, and returns a session that the caller closes. */
-    MysqlConnection stopAndStart() throws EngineException {
-        ServerCommands commands = local.settings().rebuild().commands();
+    /** Stops the server if it runs. The caller has held {@link LocalServer#shutdownLock} since {@link #prepare}. */
+    void stop() throws EngineException {
         if (local.isRunning()) {
             LOG.info("changing the server: restarting it");
-            local.shutdownLock().lock();
-            try {
-                commands.stop(deadline);
-                while (local.isRunning()) {
-                    OnlineChanges.pause("the server has stopped", deadline);
-                }
-            } finally {
-                local.shutdownLock().unlock();
+            local.settings().rebuild().commands().stop(deadline);
+            while (local.isRunning()) {
+                OnlineChanges.pause("the server has stopped", deadline);
             }
         }
-        commands.start(deadline);
+    }
+
+    /** Starts the server, and returns a session that the caller closes. */
+    MysqlConnection start() throws EngineException {
+        local.settings().rebuild().commands().start(deadline);
         while (true) {
             try {
                 return local.openSession(deadline);

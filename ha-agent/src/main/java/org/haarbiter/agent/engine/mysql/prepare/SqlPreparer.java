@@ -96,6 +96,7 @@ public final class SqlPreparer implements ServerPreparer {
                     ? "SELECT PROCESSLIST_HOST FROM performance_schema.threads WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%'"
                     : "SELECT HOST FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump'";
             QueryResult threads = session.run(sql, deadline).get(0);
+            session.quit();
             return IntStream.range(0, threads.size())
                     .mapToObj(row -> threads.text(row, 0))
                     .toList();
@@ -263,16 +264,27 @@ public final class SqlPreparer implements ServerPreparer {
         ServerRestart restart = new ServerRestart(local, originals, end);
         boolean configured = local.isRunning();
         if (configured) {
-            withServer(operation, timeout, (server, session, deadline) -> {
-                originals.recordAll(server, session, deadline);
-                restart.prepare(server, session, resumeReplication);
-                install(
-                        purpose == Purpose.ADOPTION ? managedLines(server) : transitionalLines(server),
-                        session,
-                        deadline);
-            });
+            withServer(
+                    operation, timeout, (server, session, deadline) -> restart.awaitNoTemporaryTables(server, session));
         }
-        try (MysqlConnection session = restart.stopAndStart()) {
+        // A failover may have promoted the server by now. The lock prevents that between the next check and the stop.
+        local.shutdownLock().lock();
+        try {
+            if (configured) {
+                withServer(operation, timeout, (server, session, deadline) -> {
+                    originals.recordAll(server, session, deadline);
+                    restart.prepare(server, session, resumeReplication);
+                    install(
+                            purpose == Purpose.ADOPTION ? managedLines(server) : transitionalLines(server),
+                            session,
+                            deadline);
+                });
+            }
+            restart.stop();
+        } finally {
+            local.shutdownLock().unlock();
+        }
+        try (MysqlConnection session = restart.start()) {
             SqlServerState server = SqlServerState.read(session, end);
             if (!isInstalled(managedLines(server))) {
                 // The server is still managed, and may crash as the primary before the release ends.
