@@ -46,6 +46,7 @@ final class AgentLeave {
                 layout.directory())) {
             changes.delete(path);
         }
+        changes.deleteEmptyParent(layout.dropIn());
         changes.execute("systemctl", "daemon-reload");
         changes.note("  kept: " + layout.stateDirectory()
                 + ", with the key for a later join and any exported errant transactions");

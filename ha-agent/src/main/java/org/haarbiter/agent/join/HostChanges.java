@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.haarbiter.agent.engine.disk.DurableFiles;
 import org.haarbiter.common.join.JoinException;
 import org.jspecify.annotations.Nullable;
@@ -60,6 +61,19 @@ final class HostChanges {
     void delete(Path path) throws IOException, JoinException {
         if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
             apply("delete " + path, () -> run("rm", "-r", "--", path.toString()));
+        }
+    }
+
+    /** Deletes the directory of a deleted file, unless it holds other files. */
+    void deleteEmptyParent(Path file) throws IOException, JoinException {
+        Path directory = Objects.requireNonNull(file.getParent());
+        if (Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
+            try (Stream<Path> entries = Files.list(directory)) {
+                // In a dry run the file still exists.
+                if (entries.allMatch(file::equals)) {
+                    apply("delete " + directory, () -> Files.delete(directory));
+                }
+            }
         }
     }
 

@@ -48,6 +48,10 @@ final class GroupProblemFinder {
 
     private static final int MAX_NAMED_REPLICAS = 8;
 
+    /** Security advice, which affects neither writes nor failover and so does not degrade the group. */
+    private static final List<ProblemCode> HARDENING = List.of(
+            ProblemCode.SECURE_FILE_PRIV_UNSET, ProblemCode.SOURCE_NOT_VERIFIED, ProblemCode.CONNECTION_NOT_SECURE);
+
     /**
      * The group's state and problems.
      *
@@ -92,7 +96,8 @@ final class GroupProblemFinder {
         }
         // The state is decided before the remaining problems are added: they concern the next failover of a group that
         // is healthy.
-        GroupState state = computeState(problems.stream().anyMatch(problem -> problem.severity() != Severity.INFO));
+        GroupState state = computeState(problems.stream()
+                .anyMatch(problem -> problem.severity() != Severity.INFO && !HARDENING.contains(problem.code())));
         Pause pause = observed.pause();
         if (pause != null) {
             problems.add(Views.pauseProblem("Automatic failover", pause, observed.pauseScope()));
@@ -228,6 +233,22 @@ final class GroupProblemFinder {
         }
         findAckProblems(group);
         findFailoverBlockers(group);
+        findQuorumOnPrimaryHost(group.primaryMember());
+    }
+
+    private void findQuorumOnPrimaryHost(Member primary) {
+        String host = primary.address().host();
+        long colocated = masterInfo.masters().stream()
+                .filter(master -> HostPort.parse(master.raft()).host().equals(host))
+                .count();
+        if (2 * colocated > masterInfo.masters().size() && !primary.address().onLoopback()) {
+            problems.add(Problem.info(
+                    ProblemCode.QUORUM_ON_PRIMARY_HOST,
+                    "The host of the primary, " + primary.name()
+                            + ", also runs a majority of the masters. If that host fails, nothing fails over.",
+                    "Run three masters on different hosts, or move the primary with 'hactl switchover " + name
+                            + " --reason ...'."));
+        }
     }
 
     /** The problem of a rule that blocks; its message is {@code prefix} followed by the rule's reason. */

@@ -14,6 +14,7 @@ import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.rules.AdoptionRule;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.state.Group;
@@ -60,8 +61,30 @@ final class MemberProblemFinder {
         ReceivedReport lastReport = reports.get(member);
         List<Problem> found =
                 lastReport == null ? findWithoutReport(member, role) : findInReport(member, recorded, role, lastReport);
-        return Views.worstFirst(
-                found.stream().map(problem -> problem.withSubject(member)).toList());
+        boolean onlyObserved = AdoptionRule.isObserved(snapshot);
+        return Views.worstFirst(found.stream()
+                .map(problem -> onlyObserved ? forObservedGroup(problem, lastReport) : problem)
+                .map(problem -> problem.withSubject(member))
+                .toList());
+    }
+
+    /**
+     * Adapts a problem to a group that does not depend on its agents. The usual remedies would harm it: a primary that is configured to
+     * start fenced would stay read-only.
+     */
+    private Problem forObservedGroup(Problem problem, @Nullable ReceivedReport lastReport) {
+        if (problem.code() == ProblemCode.AGENT_UNREACHABLE) {
+            return problem.withSeverity(Severity.WARNING);
+        }
+        boolean fixedByAdoption = lastReport != null
+                && !lastReport.report().positionKind().streamed()
+                && AdoptionRule.FIXED_BY_ADOPTION.contains(problem.code());
+        return fixedByAdoption
+                ? Problem.info(
+                        problem.code(),
+                        problem.message(),
+                        "'hactl adopt " + name + "' normally changes this, and shows its plan first.")
+                : problem;
     }
 
     private List<Problem> findWithoutReport(String member, String role) {

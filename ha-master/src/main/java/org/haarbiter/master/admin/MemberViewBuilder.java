@@ -4,6 +4,7 @@ import java.util.SortedMap;
 import org.haarbiter.common.api.GoalView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
@@ -69,7 +70,7 @@ final class MemberViewBuilder {
                         report.syncReplicas() < 0 ? null : report.syncReplicas(),
                         report.requiredAcks()),
                 new MemberView.Replication(
-                        report.source() == null ? "" : report.source().toString(),
+                        source(report),
                         report.receiving(),
                         report.applying(),
                         report.received(),
@@ -118,6 +119,28 @@ final class MemberViewBuilder {
                 new MemberView.Replication("", false, false, "", "", null, null, null),
                 new MemberView.Agent(null, recorded != null && recorded.electable(), "", null),
                 problemFinder.find(member, recorded, role));
+    }
+
+    /**
+     * The replication source; empty for none. Before an adoption it may be a member's host name, which is replaced by that member's
+     * address. Agents resolve names only for an adoption plan, but a member is by default named after its host.
+     */
+    private String source(MemberReport report) {
+        HostPort source = report.source();
+        if (source == null) {
+            return "";
+        }
+        if (group == null && !source.numeric()) {
+            for (ReceivedReport lastReport : reports.values()) {
+                MemberReport other = lastReport.report();
+                boolean named = (source.host() + ".").startsWith(other.member() + ".")
+                        && source.port() == other.address().port();
+                if (!other.member().equals(report.member()) && (named || report.hasSource(other.address()))) {
+                    return other.address().toString();
+                }
+            }
+        }
+        return source.toString();
     }
 
     private boolean isHealthy(String role, ReceivedReport lastReport) {

@@ -117,6 +117,14 @@ final class TransitionViewBuilder {
                             : "The durability is " + policy.describe(kind) + ".");
             notices.add(
                     "Servers start read-only, and only their agents enable writes. No other tool may fail this group over.");
+            if (kind.gtidBased()) {
+                notices.add(
+                        "A replica that is repointed uses the agents' replication account, and the primary's member address as its source.");
+            }
+            if (kind == PositionKind.MARIADB_GTID
+                    && !members.needing(Method.CONFIG_FILE).isEmpty()) {
+                notices.add("The arbiter's configuration also sets max_relay_log_size, from the next start.");
+            }
             if (!restarts.isEmpty()
                     && kind.maxRequiredAcks() > 0
                     && members.report(primary).syncReplicas() == 1) {

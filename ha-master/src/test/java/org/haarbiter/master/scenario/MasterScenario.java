@@ -16,6 +16,7 @@ import org.haarbiter.common.api.AddressChange;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.api.GroupSummary;
+import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.PolicyPatch;
@@ -81,23 +82,12 @@ final class MasterScenario {
     private static final long WALL_CLOCK_START_MILLIS = 1_000_000_000_000L;
     private static final String VERBS =
             "config, leader, step-down, partition, steady, heartbeat, send, deliver, converge, wait, stall,"
-                    + " commit, fail, replay, dns-verified, promote, switchover, failover, rebuild, remove, demote, pause,"
+                    + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
                     + " restart-without-log, apply, backup, restore, dns-repair, problems, dns";
 
-    private static final MasterInfo MASTER_INFO = new MasterInfo(
-            "test",
-            "m1",
-            "m1",
-            1,
-            1,
-            List.of(),
-            new MastersView.Timestamps(0, 0),
-            MasterInfo.Zone.NONE,
-            group -> null,
-            group -> List.of(),
-            List.of());
+    private static final MasterInfo MASTER_INFO = masterInfo(List.of());
 
     private final ScenarioFile out = new ScenarioFile();
     private final TreeMap<String, ScenarioAgent> agents = new TreeMap<>();
@@ -290,6 +280,7 @@ final class MasterScenario {
                                 "ann",
                                 "after a restore"));
             case "problems" -> printProblems(line);
+            case "sources" -> printSources(line);
             case "dns" -> printDns(line);
             default -> throw line.error("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
         }
@@ -834,10 +825,36 @@ final class MasterScenario {
     }
 
     /** Prints the problems as hactl status shows them. */
-    private void printProblems(ScenarioLine line) {
+    private static MasterInfo masterInfo(List<String> hosts) {
+        return new MasterInfo(
+                "test",
+                "m1",
+                "m1",
+                1,
+                1,
+                hosts.stream().map(host -> new MasterView(host, host + ":7101", "", "", "follower", "")).toList(),
+                new MastersView.Timestamps(0, 0),
+                MasterInfo.Zone.NONE,
+                group -> null,
+                group -> List.of(),
+                List.of());
+    }
+
+    private void printSources(ScenarioLine line) {
         line.requireAtMost(0);
+        try {
+            Views.group(requireLeader(line), MASTER_INFO, GROUP, nanos(), wallMillis())
+                    .members()
+                    .forEach(member -> print(member.name() + " has the source '" + member.replication().source() + "'"));
+        } catch (AdminException e) {
+            throw line.error("the group can't be read: " + e.getMessage());
+        }
+    }
+
+    /** The optional arguments are the hosts of the masters. */
+    private void printProblems(ScenarioLine line) {
         GroupSummary summary =
-                new GroupSummaryCache().get(requireLeader(line), MASTER_INFO, GROUP, nanos(), wallMillis());
+                new GroupSummaryCache().get(requireLeader(line), masterInfo(line.arguments()), GROUP, nanos(), wallMillis());
         print("the group is " + summary.state());
         summary.problems().forEach(this::print);
     }

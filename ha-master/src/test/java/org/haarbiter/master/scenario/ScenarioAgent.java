@@ -39,7 +39,7 @@ final class ScenarioAgent {
             "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty,"
                     + " accepts-reads, site, version, uncloned, maxmemory, over-maxmemory, engine, address, writable, source,"
                     + " probed, receiving, applying, source-last-seen, lag, received, applied, sealed-epoch, fenced-epoch,"
-                    + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait,"
+                    + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " rebuilding, errant, blocker, unsupported, disk-full, warning, info, unreachable, denied, purged,"
                     + " elected-term, nodes, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
@@ -272,6 +272,7 @@ final class ScenarioAgent {
                         ProblemCode.REDIS_SENTINEL_ATTACHED,
                         "A Redis Sentinel at " + value + " monitors this server.",
                         ""));
+            case "problem-code" -> problems = List.of(Problem.warning(ProblemCode.valueOf(value), "A problem.", ""));
             case "warning" -> problems = problems(Severity.WARNING, value);
             case "info" -> problems = problems(Severity.INFO, value);
             case "unreachable" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));

@@ -265,13 +265,15 @@ public final class CommandValidator {
                     : CommandOutcome.accepted(
                             new MemberEntries.GroupDeleted(
                                     name, group.epoch(), command.actor(), command.reason(), snapshot.timestampMillis()),
-                            "group '" + name + "' is deleted; its DNS records will be removed");
+                            "group '" + name + "' is deleted" + dnsRemoval(group));
         }
-        if (snapshot.state().releasedGroup(name) != null) {
+        Group released = snapshot.state().releasedGroup(name);
+        if (released != null) {
             return CommandOutcome.accepted(
                     new MemberEntries.GroupDeleted(
                             name, 0, command.actor(), command.reason(), snapshot.timestampMillis()),
-                    "the DNS records of the released group '" + name + "' will be removed");
+                    "the released group '" + name + "' is listed until ten minutes after its last agent stops"
+                            + dnsRemoval(released));
         }
         if (!snapshot.ownerCluster().isEmpty()) {
             return MoveCommands.delete(snapshot, command);
@@ -287,6 +289,10 @@ public final class CommandValidator {
                                 + (snapshot.reports().isEmpty()
                                         ? ""
                                         : "; it will be adopted based on its agents' reports"));
+    }
+
+    private static String dnsRemoval(Group group) {
+        return group.dns().publishedEpoch() > 0 ? "; its DNS records will be removed" : "";
     }
 
     /**

@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
 /** The rule that adopts groups. */
 public final class AdoptionRule {
 
-    private static final List<ProblemCode> FIXED_BY_ADOPTION = List.of(
+    /** The problems of SQL and Redis servers that {@code hactl adopt} normally removes. */
+    public static final List<ProblemCode> FIXED_BY_ADOPTION = List.of(
             ProblemCode.BINLOG_DISABLED,
             ProblemCode.BINLOG_FORMAT_NOT_ROW,
             ProblemCode.GTID_DISABLED,
