@@ -100,6 +100,7 @@ class ObservationIT {
                             .anyMatch(statement -> statement.matches("(?i).*(mysql\\.(user|global_priv)|acl list).*")));
         }
         List<String> statements = new ArrayList<>(logs.get(0).call());
+        assertThat(primary.errorLog()).content().doesNotContainPattern("Aborted connection.*'ha_agent'");
 
         primary.kill9();
         Polling.await("the audit log has the failover", TIMEOUT)
