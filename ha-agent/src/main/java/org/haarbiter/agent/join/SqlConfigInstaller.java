@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Installs a MySQL or MariaDB option file. Programs that run as root read option files too, so no setting is accepted
  * that names a user, a program or an arbitrary library.
  *
- * @param mainFile the last option file that the server reads by itself
+ * @param mainFile the last option file that the server reads by default
  * @param section the option group of this server
  * @param stopDropIn where the equivalent of {@code conf/mysql-stop.conf} goes; null for MariaDB
  */

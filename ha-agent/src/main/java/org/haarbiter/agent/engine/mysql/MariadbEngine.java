@@ -148,7 +148,7 @@ public final class MariadbEngine extends SqlEngine {
                 rows.text(0, 0),
                 rows.text(0, 1),
                 rows.text(0, 2).equals("0"),
-                union(parse(rows.text(0, 3)), parse(rows.text(0, 4))),
+                preparer().unloggedGtids().correct(union(parse(rows.text(0, 3)), parse(rows.text(0, 4)))),
                 purged);
     }
 

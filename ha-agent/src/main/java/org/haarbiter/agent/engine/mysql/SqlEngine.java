@@ -237,7 +237,7 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
-    public final ServerPreparer preparer() {
+    public final SqlPreparer preparer() {
         return preparer;
     }
 

@@ -118,6 +118,24 @@ class SqlAdoptionIT {
         }
     }
 
+    /** After the first release, each binary log has outdated GTIDs of the other members, because log_slave_updates is off again. */
+    @Test
+    void mariadbCanBeAdoptedAndReleasedTwice() throws Exception {
+        startGroup("twice", 4, Engine.MARIADB, MariadbServer::new, List.of("", "", ""));
+        try (StickyWriter writer = startAgentsAndWriter()) {
+            transition("adopt", writer);
+            transition("release", writer);
+            assertNothingLost(writer, primary());
+        }
+        // Without writes, which would bring those GTIDs up to date.
+        for (String command : List.of("adopt", "release")) {
+            CommandOutput output = HactlRunner.capture(cluster, command, group, "--yes");
+            assertThat(output.exitCode())
+                    .as("%s%s", output, HactlRunner.capture(cluster, "check", group))
+                    .isZero();
+        }
+    }
+
     @Test
     void mysql80WithoutGtidsIsRestoredAfterFailover() throws Exception {
         var program = MysqlVersions.assume80();

@@ -31,6 +31,7 @@ public final class SqlPreparer implements ServerPreparer {
     private final OriginalsRecorder originals;
     private final ServerCommands commands;
     private final Runnable onChange;
+    private final UnloggedGtids unloggedGtids;
 
     private interface Task {
         void run(SqlServerState server, MysqlConnection session, long deadline) throws EngineException, MysqlException;
@@ -42,6 +43,12 @@ public final class SqlPreparer implements ServerPreparer {
         this.originals = originals;
         this.commands = local.settings().rebuild().commands();
         this.onChange = onChange;
+        this.unloggedGtids = new UnloggedGtids(local.settings().rebuild().stateDirectory());
+    }
+
+    /** What a MariaDB server had applied when an adoption restarted it. Any thread. */
+    public UnloggedGtids unloggedGtids() {
+        return unloggedGtids;
     }
 
     private void withServer(String operation, Duration timeout, Task task) throws EngineException {
@@ -289,6 +296,9 @@ public final class SqlPreparer implements ServerPreparer {
             if (!isInstalled(managedLines(server))) {
                 // The server is still managed, and may crash as the primary before the release ends.
                 install(managedLines(server), session, end);
+            }
+            if (purpose == Purpose.ADOPTION && !server.isMysql()) {
+                unloggedGtids.add(session.run("SELECT @@global.gtid_slave_pos", end).get(0).text(0, 0));
             }
             restart.finish(server, session);
             if (configured) {
