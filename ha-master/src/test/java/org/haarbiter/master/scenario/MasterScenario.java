@@ -832,7 +832,9 @@ final class MasterScenario {
                 "m1",
                 1,
                 1,
-                hosts.stream().map(host -> new MasterView(host, host + ":7101", "", "", "follower", "")).toList(),
+                hosts.stream()
+                        .map(host -> new MasterView(host, host + ":7101", "", "", "follower", ""))
+                        .toList(),
                 new MastersView.Timestamps(0, 0),
                 MasterInfo.Zone.NONE,
                 group -> null,
@@ -845,7 +847,8 @@ final class MasterScenario {
         try {
             Views.group(requireLeader(line), MASTER_INFO, GROUP, nanos(), wallMillis())
                     .members()
-                    .forEach(member -> print(member.name() + " has the source '" + member.replication().source() + "'"));
+                    .forEach(member -> print(member.name() + " has the source '"
+                            + member.replication().source() + "'"));
         } catch (AdminException e) {
             throw line.error("the group can't be read: " + e.getMessage());
         }
@@ -853,8 +856,8 @@ final class MasterScenario {
 
     /** The optional arguments are the hosts of the masters. */
     private void printProblems(ScenarioLine line) {
-        GroupSummary summary =
-                new GroupSummaryCache().get(requireLeader(line), masterInfo(line.arguments()), GROUP, nanos(), wallMillis());
+        GroupSummary summary = new GroupSummaryCache()
+                .get(requireLeader(line), masterInfo(line.arguments()), GROUP, nanos(), wallMillis());
         print("the group is " + summary.state());
         summary.problems().forEach(this::print);
     }

@@ -15,7 +15,6 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
-import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
 import org.haarbiter.agent.engine.mysql.checks.ConfigChecker;
 import org.haarbiter.agent.engine.mysql.checks.RunningEvents;

@@ -298,7 +298,9 @@ public final class SqlPreparer implements ServerPreparer {
                 install(managedLines(server), session, end);
             }
             if (purpose == Purpose.ADOPTION && !server.isMysql()) {
-                unloggedGtids.add(session.run("SELECT @@global.gtid_slave_pos", end).get(0).text(0, 0));
+                unloggedGtids.add(session.run("SELECT @@global.gtid_slave_pos", end)
+                        .get(0)
+                        .text(0, 0));
             }
             restart.finish(server, session);
             if (configured) {

@@ -16,8 +16,11 @@ class UnloggedGtidsTest {
             an unknown source is not added    | 0-1-900         | 0-1-900
             a restored server is not advanced | 0-1-500,0-2-700 | 0-1-500,0-2-700
             """)
-    void correctsPositionAfterAgentRestart(String name, String reported, String expected, @TempDir Path state) throws Exception {
+    void correctsPositionAfterAgentRestart(String name, String reported, String expected, @TempDir Path state)
+            throws Exception {
         new UnloggedGtids(state).add("0-2-749");
-        assertThat(new UnloggedGtids(state).correct(MariadbGtidSet.parse(reported))).as(name).hasToString(expected);
+        assertThat(new UnloggedGtids(state).correct(MariadbGtidSet.parse(reported)))
+                .as(name)
+                .hasToString(expected);
     }
 }
