@@ -316,6 +316,7 @@ class SqlAdoptionIT {
                 .untilAsserted(() -> assertThat(
                                 HactlRunner.capture(cluster, "check", group).out())
                         .containsPattern(group + " +ok"));
+        String longQueryTime = failed.queryAsRoot("SELECT @@global.long_query_time");
         // Without a commit in flight, so that the server can rejoin without a rebuild.
         try (Connection root = failed.connectAsRoot();
                 Statement statement = root.createStatement()) {
@@ -330,6 +331,8 @@ class SqlAdoptionIT {
                         view -> !view.primary().equals(failed.name()));
         failed.restart();
         SqlServer successor = awaitSteady();
+        // A crash loses the operator's SET GLOBAL. Only the planned restarts must carry it over.
+        failed.executeAsRoot("SET GLOBAL long_query_time=" + longQueryTime);
         writer.awaitWrite();
         awaitTick(successor);
     }
