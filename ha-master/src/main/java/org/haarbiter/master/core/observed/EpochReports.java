@@ -28,7 +28,7 @@ public final class EpochReports {
         private final HostPort address;
         private EpochStamp stamp = EpochStamp.NONE;
         private long probedAfterSequence = -1;
-        private MemberReport report;
+        private ServerRole role;
 
         /** When the agent last appeared, or reported a new stamp or a new response from any leader. */
         private long changedNanos;
@@ -38,7 +38,16 @@ public final class EpochReports {
         AgentStamp(MemberReport report) {
             this.address = report.address();
             this.member = report.member();
-            this.report = report;
+            this.role = ServerRole.of(report);
+        }
+    }
+
+    /** The part of a report that is kept for each agent. Whole reports would let fake nodes fill the heap. */
+    private record ServerRole(boolean reached, boolean writable, boolean unleased, boolean receiving, String instance) {
+        static ServerRole of(MemberReport report) {
+            boolean unleased = report.state() == ServerState.RUNNING && report.writableEpoch() <= 0;
+            boolean receiving = report.source() != null && report.receiving();
+            return new ServerRole(report.serverReached(), report.writable(), unleased, receiving, report.instance());
         }
     }
 
@@ -62,7 +71,7 @@ public final class EpochReports {
             agent.changedNanos = arrivedNanos;
         }
         agent.arrivedNanos = arrivedNanos;
-        agent.report = memberReport;
+        agent.role = ServerRole.of(memberReport);
         return newer;
     }
 
@@ -97,24 +106,20 @@ public final class EpochReports {
         return agents.values().stream().anyMatch(agent -> {
             boolean stamped = hasStamp(stamps, agent.member);
             if (agent.member.equals(group.primary())) {
-                return wasDemoted(group, agent.report, stamped);
+                return wasDemoted(group, agent.role, stamped);
             }
             // A new server that is about to join a managed group may be writable too.
             boolean released =
-                    !stamped && agent.report.serverReached() && group.members().containsKey(agent.member);
-            return agent.report.writable() && (noStamps || released);
+                    !stamped && agent.role.reached() && group.members().containsKey(agent.member);
+            return agent.role.writable() && (noStamps || released);
         });
     }
 
-    private static boolean wasDemoted(Group group, MemberReport primary, boolean stamped) {
-        if (!(group.phase() instanceof Phase.Steady)
-                || primary.state() != ServerState.RUNNING
-                || primary.writableEpoch() > 0) {
+    private static boolean wasDemoted(Group group, ServerRole primary, boolean stamped) {
+        if (!(group.phase() instanceof Phase.Steady) || !primary.unleased()) {
             return false;
         }
-        boolean replicates = primary.source() != null
-                && primary.receiving()
-                && !group.positionKind().streamed();
+        boolean replicates = primary.receiving() && !group.positionKind().streamed();
         return replicates
                 || (!stamped && !primary.writable() && primary.instance().equals(group.primaryInstance()));
     }
