@@ -48,6 +48,7 @@ class BackupCommandTest {
             assertThat(hactl(arbiter, "backup", file.toString(), "--overwrite").err())
                     .contains("state is empty");
             arbiter.addGroup("orders", 1, 2);
+            arbiter.converge();
             HactlResult rejected = hactl(arbiter, "backup", file.toString());
             assertThat(rejected.code()).isEqualTo(ExitCode.USAGE);
             assertThat(rejected.err()).contains("--overwrite");

@@ -312,8 +312,8 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     /** The number of replicas that an operator has taken out of service and that have applied that goal. */
     private int outOfServiceCount(String name) {
         Group group = state.group(name);
-        return (int) servers.values().stream()
-                .filter(s -> group != null && s.group.equals(name) && group.isOutOfService(s.name) && s.source == null)
+        return (int) servers.subMap(name + "/", name + "/~").values().stream()
+                .filter(s -> group != null && group.isOutOfService(s.name) && s.source == null)
                 .count();
     }
 
@@ -530,7 +530,8 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<Backup> backup(boolean local) {
-        return respond(local, () -> {
+        // A backup needs no fresh reports, and converging a large fleet can take longer than the client's timeout.
+        return respond(local, () -> {}, () -> {
             ClusterState state = arbiter.state();
             return Backup.of(
                     "test", state.recentEvents().size(), 0, state.groups().size(), new StateCodec().state(state));
