@@ -11,7 +11,7 @@ usage: scripts/test.sh [--full]
   (no option)  The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers
                the engine contract and a failover of MySQL, MariaDB, Redis and Elasticsearch.
                Installs these servers, BIND, Knot and Prometheus if they are missing.
-  --full       Every test, about an hour: also Error Prone, 2,000 seeds, mutants, packages, the browser and the documentation site.
+  --full       Every test, about 90 minutes: also Error Prone, 2,000 seeds, mutants, packages, the browser and the documentation site.
                Also installs Valkey, the newest Redis, RocketMQ, PowerDNS, HAProxy, Chromium, systemd-nspawn and Sentinel clients.
 
 Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN. Otherwise they are listed as skipped.
