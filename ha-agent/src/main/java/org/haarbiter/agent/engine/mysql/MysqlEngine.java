@@ -31,6 +31,7 @@ import org.haarbiter.agent.engine.mysql.replication.ApplierStallDetector;
 import org.haarbiter.agent.engine.mysql.replication.MysqlChannels;
 import org.haarbiter.agent.engine.mysql.replication.MysqlDelay;
 import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
+import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
 import org.haarbiter.agent.process.ServerProcess;
@@ -85,6 +86,9 @@ public final class MysqlEngine extends SqlEngine {
     private static final String ALLOW_READS = "SET GLOBAL offline_mode=0";
 
     private static final String DISABLE_SEMI_SYNC = "SET GLOBAL rpl_semi_sync_source_enabled=0";
+
+    /** How long disabling semi-sync may take before the ack receiver thread is assumed to be asleep. */
+    private static final long ACK_RECEIVER_EXIT_NANOS = 20_000_000;
 
     private static final String MAX_ACK_TIMEOUT = "4294967295";
 
@@ -517,9 +521,36 @@ public final class MysqlEngine extends SqlEngine {
             }
             commands.run(operation, requiredAcksSql(requiredAcks), deadline);
         } else if (plugins.sourceLoaded()) {
-            commands.runExpectingStall(operation, plugins.translate(DISABLE_SEMI_SYNC), deadline);
+            disableSemiSyncOnPrimary(operation, deadline);
         }
         stallResolver.onRequiredAcksSet();
+    }
+
+    /**
+     * Disables semi-sync without delaying clients. The statement blocks all new connections until the ack receiver
+     * thread exits, and that thread polls the replicas' sockets with a timeout of 1 s. Ending one dump thread wakes it,
+     * and the replica reconnects immediately. Measured on MySQL 8.0.33: 21 ms instead of 1,000 ms.
+     */
+    private void disableSemiSyncOnPrimary(String operation, long deadline) throws EngineException {
+        String disable = plugins.translate(DISABLE_SEMI_SYNC);
+        try {
+            // Also opens the second session, which cannot connect while the statement runs.
+            QueryResult dumpThreads = commands.tryRunSlow(
+                            ReplicaConnectionReader.MYSQL_SEMI_SYNC_DUMP_THREADS, deadline)
+                    .get(0);
+            try {
+                commands.tryRun(disable, Math.min(deadline, System.nanoTime() + ACK_RECEIVER_EXIT_NANOS));
+                return;
+            } catch (MysqlException e) {
+                if (e.kind() != MysqlException.Kind.TIMEOUT || dumpThreads.isEmpty()) {
+                    throw e;
+                }
+            }
+            commands.tryRunSlow("KILL QUERY " + dumpThreads.text(0, 0), deadline);
+        } catch (MysqlException e) {
+            LOG.info("{}: new connections may wait for up to 1 s: {}", operation, e.getMessage());
+        }
+        commands.runExpectingStall(operation, disable, deadline);
     }
 
     @Override

@@ -691,6 +691,8 @@ abstract class EngineContract<S extends DatabaseServer> {
                 .isInstanceOf(EngineException.class)
                 .hasMessageFindingMatch("the setting was changed (externally|outside the arbiter)");
         assertThat(second.probe().requiredAcks()).isZero();
+        second.write(5);
+        awaitRow(first, 5);
         second.engine.setRequiredAcks(0, 1, EngineNode.TIMEOUT);
         assertThat(second.probe().requiredAcks()).isEqualTo(1);
     }

@@ -26,6 +26,12 @@ public final class ReplicaConnectionReader {
             + ", " + userVariable("'rpl_semi_sync_replica','rpl_semi_sync_slave'")
             + " FROM performance_schema.threads t WHERE t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%'";
 
+    /** Selects the connection IDs of the dump threads that serve a MySQL server's semi-sync replicas. */
+    public static final String MYSQL_SEMI_SYNC_DUMP_THREADS =
+            "SELECT t.PROCESSLIST_ID FROM performance_schema.threads t"
+                    + " WHERE t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%' AND "
+                    + userVariable("'rpl_semi_sync_replica','rpl_semi_sync_slave'") + "='1'";
+
     private static final String MARIADB_COUNT = "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_master_clients'";
 
     /** Counts before and after the list: the lower count excludes a replica that connects or disconnects in between. */
