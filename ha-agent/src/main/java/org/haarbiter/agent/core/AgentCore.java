@@ -359,14 +359,13 @@ public final class AgentCore {
     private void onRelease(HeartbeatResponse response, long nowNanos) {
         Goal release = response.goal();
         // A restored log may repeat a release that a later adoption has superseded. A running step, above all a fence,
-        // would change
-        // the server after the masters have stopped managing it, so they must see its result first.
+        // would change the server after the masters have stopped managing it, so they must see its result first.
         if (release.epoch() < stamp.epoch() || !reconciler.isIdle()) {
             return;
         }
         heartbeats.recordResponse(response, nowNanos);
         goal = Goal.ofRelease(release.term(), 0, release.task());
-        stamp = EpochStamp.NONE;
+        stamp = stamp.releasedAt(release.epoch());
         lease.reset();
         requester.onLeaderResponse();
         completeness.onObserveGoal();

@@ -283,7 +283,7 @@ public final class AgentNode implements AutoCloseable {
         if (goal == null || !goal.released()) {
             adoptionDeletion = null;
             preparation.update(goal, report);
-        } else if (forgetAdoption()) {
+        } else if (forgetAdoption(stamp)) {
             // The result of the task tells the masters that neither the next agent nor the stop hook would fence the
             // server.
             preparation.update(goal, report);
@@ -302,25 +302,25 @@ public final class AgentNode implements AutoCloseable {
         }
     }
 
-    /** Deletes the files that record the adoption, and retries after a failure. Returns true once they are gone. */
-    private boolean forgetAdoption() {
+    /** Replaces the records of the adoption with the release, and retries after a failure. Returns true once done. */
+    private boolean forgetAdoption(EpochStamp released) {
         if (persistingEpoch) {
             return false;
         }
         CompletableFuture<Void> deletion = adoptionDeletion;
-        if (deletion == null || deletion.isCompletedExceptionally()) {
-            storedStamp = EpochStamp.NONE;
+        if (deletion == null || deletion.isCompletedExceptionally() || !released.equals(storedStamp)) {
+            storedStamp = released;
             deletion = CompletableFuture.allOf(
-                            adoption.delete(), CompletableFuture.runAsync(this::deleteEpoch, epochWriter))
+                            adoption.delete(), CompletableFuture.runAsync(() -> persistRelease(released), epochWriter))
                     .whenComplete((done, error) -> loop.post(() -> onAdoptionDeleted(error)));
             adoptionDeletion = deletion;
         }
         return deletion.isDone() && !deletion.isCompletedExceptionally();
     }
 
-    private void deleteEpoch() {
+    private void persistRelease(EpochStamp released) {
         try {
-            epochFile.delete();
+            epochFile.writeRelease(released);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -17,17 +17,26 @@ final class EpochFile {
 
     private final Path file;
 
+    /** The last release, in the same format. A separate file, because the other one marks the member as adopted. */
+    private final Path releaseFile;
+
     /** Creates the directory if it does not exist. */
     EpochFile(Path directory) throws IOException {
         Files.createDirectories(directory);
         this.file = directory.resolve(NAME);
+        this.releaseFile = directory.resolve("released-epoch");
     }
 
     /** Reads the stamp; {@link EpochStamp#NONE} if the member was never given an epoch. */
     EpochStamp read() throws IOException {
-        if (!Files.exists(file)) {
-            return EpochStamp.NONE;
+        if (Files.exists(file)) {
+            return parse(file);
         }
+        EpochStamp release = Files.exists(releaseFile) ? parse(releaseFile) : EpochStamp.NONE;
+        return release.releasedAt(release.epoch());
+    }
+
+    private static EpochStamp parse(Path file) throws IOException {
         String text = Files.readString(file).strip();
         Matcher fields = FORMAT.matcher(text);
         if (!fields.matches()) {
@@ -44,6 +53,10 @@ final class EpochFile {
 
     /** Writes the stamp and syncs it to disk. */
     void write(EpochStamp stamp) throws IOException {
+        store(file, stamp);
+    }
+
+    private static void store(Path file, EpochStamp stamp) throws IOException {
         String line = stamp.epoch() + " " + stamp.revision() + " " + Long.toHexString(stamp.token()) + " "
                 + Long.toHexString(stamp.groupId()) + " " + stamp.primary();
         DurableFiles.replace(file, line.strip() + "\n");
@@ -57,8 +70,9 @@ final class EpochFile {
         return !Files.notExists(directory.resolve(NAME));
     }
 
-    /** Deletes the stamp, so that the next agent and the stop hook treat the member as never adopted. */
-    void delete() throws IOException {
+    /** Replaces the stamp with that of a release, so that the next agent and the stop hook do not fence the server. */
+    void writeRelease(EpochStamp released) throws IOException {
+        store(releaseFile, new EpochStamp(released.groupId(), released.releasedEpoch(), 0, 0, ""));
         DurableFiles.delete(file);
     }
 }

@@ -7,14 +7,28 @@ package org.haarbiter.common.model;
  * @param groupId distinguishes the group from others of the same name. Chosen randomly at the first adoption, and kept
  *     when the group moves to another arbiter cluster or masters with an empty log adopt it again; 0 only in
  *     {@link #NONE}
- * @param epoch the group's epoch; 0 only in {@link #NONE}
+ * @param epoch the group's epoch; 0 only in {@link #NONE} and after a release
  * @param revision counts the decisions about the group's primary, members and durability, from 1
  * @param token differs between two logs that reach the same epoch and revision by different decisions
  * @param primary the member that may be writable after this decision; empty until a switch has selected one
+ * @param releasedEpoch the epoch at which the group was released; 0 unless that is the latest decision
  */
-public record EpochStamp(long groupId, long epoch, long revision, long token, String primary) {
+public record EpochStamp(long groupId, long epoch, long revision, long token, String primary, long releasedEpoch) {
     /** No decision is known. */
     public static final EpochStamp NONE = new EpochStamp(0, 0, 0, 0, "");
+
+    /** Creates the stamp of a managed group. */
+    public EpochStamp(long groupId, long epoch, long revision, long token, String primary) {
+        this(groupId, epoch, revision, token, primary, 0);
+    }
+
+    /**
+     * The stamp that replaces this one when the group is released. It has no epoch, because the member is no longer
+     * managed, but still shows masters with an older log that their primary may be outdated.
+     */
+    public EpochStamp releasedAt(long releaseEpoch) {
+        return groupId == 0 ? NONE : new EpochStamp(groupId, 0, 0, 0, "", Math.max(releasedEpoch, releaseEpoch));
+    }
 
     /** True if this stamp has a higher epoch than the other, or the same epoch and a higher revision. */
     public boolean isAfter(EpochStamp other) {

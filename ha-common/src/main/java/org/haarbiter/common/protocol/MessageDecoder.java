@@ -393,7 +393,8 @@ public final class MessageDecoder {
                 nonNegative(field + ".epoch", message.getEpoch()),
                 nonNegative(field + ".revision", message.getRevision()),
                 message.getToken(),
-                message.getPrimary().isEmpty() ? "" : name(field + ".primary", message.getPrimary()));
+                message.getPrimary().isEmpty() ? "" : name(field + ".primary", message.getPrimary()),
+                nonNegative(field + ".released_epoch", message.getReleasedEpoch()));
     }
 
     private static WatchdogStatus watchdog(WatchdogStatusMessage message) throws WireException {

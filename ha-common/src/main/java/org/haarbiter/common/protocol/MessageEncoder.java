@@ -176,6 +176,7 @@ public final class MessageEncoder {
                 .setRevision(stamp.revision())
                 .setToken(stamp.token())
                 .setPrimary(stamp.primary())
+                .setReleasedEpoch(stamp.releasedEpoch())
                 .build();
     }
 

@@ -153,7 +153,8 @@ public final class RandomMessages {
                 count(),
                 count(),
                 random.nextLong(),
-                names().stream().findFirst().orElse(""));
+                names().stream().findFirst().orElse(""),
+                count());
     }
 
     public PeerLeaseRequest request() {

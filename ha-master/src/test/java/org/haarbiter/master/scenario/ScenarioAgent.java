@@ -320,7 +320,7 @@ final class ScenarioAgent {
         if (goal.released()) {
             acceptedEpoch = 0;
             writableEpoch = 0;
-            stamp = EpochStamp.NONE;
+            stamp = stamp.releasedAt(goal.epoch());
         }
         switch (goal.role()) {
             case OBSERVE -> {}

@@ -221,7 +221,8 @@ final class SimAgent extends SimProcess {
         Goal goal = agentCore.goal();
         if (goal != null) {
             if (goal.released()) {
-                storedStamp = EpochStamp.NONE;
+                storedStamp = storedStamp.releasedAt(
+                        response.goal().released() ? response.goal().epoch() : 0);
             } else if (goal.epoch() < acceptedEpoch) {
                 throw world.invariants.violation(
                         "2 epochs are monotonic",

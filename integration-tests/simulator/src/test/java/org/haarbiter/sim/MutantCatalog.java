@@ -48,7 +48,7 @@ final class MutantCatalog {
                     "restored masters ignore an agent whose epoch stamp is ahead of the log",
                     InvariantChecker.EPOCH_REUSED,
                     master("observed/EpochReports"),
-                    "if (!group.issued(agent.stamp)) {",
+                    "if (!group.issued(agent.newestDecision(group))) {",
                     "if (agent.stamp.epoch() < 0) {"),
             mutant(
                     ExtraFaults.RESTORED_MASTERS,

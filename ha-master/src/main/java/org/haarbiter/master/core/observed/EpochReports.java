@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
@@ -27,6 +28,10 @@ public final class EpochReports {
         private final String member;
         private final HostPort address;
         private EpochStamp stamp = EpochStamp.NONE;
+
+        /** The newest release that the agent has reported, as a decision at the release's epoch. */
+        private EpochStamp release = EpochStamp.NONE;
+
         private long probedAfterSequence = -1;
         private ServerRole role;
 
@@ -39,6 +44,15 @@ public final class EpochReports {
             this.address = report.address();
             this.member = report.member();
             this.role = ServerRole.of(report);
+        }
+
+        boolean isReleasedAfter(Group group) {
+            return release.epoch() > group.epoch()
+                    && release.groupId() == group.stamp().groupId();
+        }
+
+        EpochStamp newestDecision(Group group) {
+            return isReleasedAfter(group) && release.isAfter(stamp) ? release : stamp;
         }
     }
 
@@ -63,6 +77,11 @@ public final class EpochReports {
         boolean newer = stamp.isAfter(agent.stamp) && stamp.epoch() <= MAX_EPOCH;
         if (newer) {
             agent.stamp = stamp;
+        }
+        long releasedEpoch = stamp.releasedEpoch();
+        if (releasedEpoch > agent.release.epoch() && releasedEpoch <= MAX_EPOCH) {
+            agent.release = new EpochStamp(stamp.groupId(), releasedEpoch, 0, 0, "", releasedEpoch);
+            newer = true;
         }
         if (newer
                 || agent.probedAfterSequence != heartbeat.probedAfterSequence()
@@ -94,8 +113,8 @@ public final class EpochReports {
     }
 
     /**
-     * True if the log is unconfirmed, and the servers' roles were changed without the masters, as after a release. A
-     * release deletes the stamps of the agents that take part, so no stamp shows such a change.
+     * True if the log is unconfirmed, and the servers' roles were changed without the masters, as after a release.
+     * No stamp shows that release if the agents were reinstalled since.
      */
     public boolean hasUnmanagedRoles(Group group) {
         if (confirmed) {
@@ -152,7 +171,15 @@ public final class EpochReports {
 
     /** The newest stamp of each member that has reported since this master started; {@link EpochStamp#NONE} if it has none. */
     public SortedMap<String, EpochStamp> stamps() {
-        return byMember(agents.values());
+        return byMember(agents.values(), agent -> agent.stamp);
+    }
+
+    /** The highest epoch that an agent knows, including those of releases. An adoption must use a higher one. */
+    public long highestEpoch() {
+        return agents.values().stream()
+                .mapToLong(agent -> Math.max(agent.stamp.epoch(), agent.release.epoch()))
+                .max()
+                .orElse(0);
     }
 
     /**
@@ -160,7 +187,7 @@ public final class EpochReports {
      * outdated.
      */
     public SortedMap<String, EpochStamp> unknownTo(Group group) {
-        return byMember(agentsAheadOfLog(group));
+        return byMember(agentsAheadOfLog(group), agent -> agent.newestDecision(group));
     }
 
     /**
@@ -177,16 +204,17 @@ public final class EpochReports {
     private List<AgentStamp> agentsAheadOfLog(Group group) {
         List<AgentStamp> ahead = new ArrayList<>();
         agents.forEach(agent -> {
-            if (!group.issued(agent.stamp)) {
+            if (!group.issued(agent.newestDecision(group))) {
                 ahead.add(agent);
             }
         });
         return ahead;
     }
 
-    private static SortedMap<String, EpochStamp> byMember(List<AgentStamp> agentStamps) {
+    private static SortedMap<String, EpochStamp> byMember(
+            List<AgentStamp> agentStamps, Function<AgentStamp, EpochStamp> stampOf) {
         TreeMap<String, EpochStamp> stamps = new TreeMap<>();
-        agentStamps.forEach(agent -> stamps.merge(agent.member, agent.stamp, (a, b) -> b.isAfter(a) ? b : a));
+        agentStamps.forEach(agent -> stamps.merge(agent.member, stampOf.apply(agent), (a, b) -> b.isAfter(a) ? b : a));
         return stamps;
     }
 

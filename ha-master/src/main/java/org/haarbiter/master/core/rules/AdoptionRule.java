@@ -441,7 +441,7 @@ public final class AdoptionRule {
                         acceptDataLoss,
                         members,
                         outdated == null ? 0 : outdated.epoch(),
-                        EpochReports.newest(snapshot.epochs().stamps()).epoch(),
+                        snapshot.epochs().highestEpoch(),
                         groupId(snapshot, primary),
                         actor,
                         evidence,

@@ -51,6 +51,13 @@ public final class LogRecovery {
                         + unknown.entrySet().stream()
                                 .map(entry -> entry.getKey() + " (" + describe(entry.getValue()) + ")")
                                 .collect(Collectors.joining(", "));
+        if (newest.releasedEpoch() > 0) {
+            return new Block(
+                    message,
+                    Remedy.manualAdoption(snapshot, "", "To manage it again")
+                            .precededBy("To leave the group released, stop its agents and run 'hactl group forget "
+                                    + group.name() + " --reason ...'."));
+        }
         // A primary that is still writable after this time has a lease from all its peers.
         long settleNanos = 2
                 * Timeouts.nanos(Math.max(
@@ -100,6 +107,9 @@ public final class LogRecovery {
     }
 
     static String describe(EpochStamp stamp) {
+        if (stamp.releasedEpoch() > 0) {
+            return "a release at epoch " + stamp.releasedEpoch();
+        }
         return "epoch " + stamp.epoch()
                 + (stamp.primary().isEmpty() ? ", during a switch" : ", primary " + stamp.primary());
     }
@@ -212,8 +222,9 @@ public final class LogRecovery {
         unknown.keySet().retainAll(group.members().keySet());
         if (!unknown.isEmpty() && !EpochReports.newest(unknown).primary().equals(name)) {
             // An agent that has had no goal cannot enable writes on its server, which may be replicating from the newer
-            // primary.
-            return member.report().writable() || member.report().acceptedEpoch() > 0
+            // primary. After a release, the operator decides which server is writable.
+            boolean released = EpochReports.newest(unknown).releasedEpoch() > 0;
+            return (member.report().writable() && !released) || member.report().acceptedEpoch() > 0
                     ? GoalPlanner.fencedGoal(
                                     goal.term(),
                                     group,

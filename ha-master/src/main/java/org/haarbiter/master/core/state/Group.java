@@ -350,7 +350,9 @@ public record Group(
      * address is never foreign: it may have been adopted again by masters that this log does not know.
      */
     public boolean isForeign(String member, HostPort address, EpochStamp stamp) {
-        if (stamp.groupId() == 0 || stamp.groupId() == history.membership().groupId()) {
+        if (stamp.epoch() == 0
+                || stamp.groupId() == 0
+                || stamp.groupId() == history.membership().groupId()) {
             return false;
         }
         Member loggedMember = members.get(member);
