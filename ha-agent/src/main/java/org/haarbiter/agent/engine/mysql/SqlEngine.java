@@ -259,12 +259,11 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
 
     @Override
     public final Observation observe(Duration timeout) {
-        Observation previous = local.monitor().last();
         Observation observation = local.monitor().observe(System.nanoTime() + timeout.toNanos());
         housekeeper.setResponsive(
                 (observation.state() == ServerState.RUNNING || observation.state() == ServerState.REJECTING)
                         && serverProbe.isVersionSupported());
-        rebuilds.detectLogReset(previous, observation);
+        rebuilds.detectLogReset(observation);
         return rebuilds.withRebuildProblem(observation);
     }
 

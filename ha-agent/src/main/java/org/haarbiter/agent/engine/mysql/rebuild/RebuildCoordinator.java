@@ -34,6 +34,7 @@ public final class RebuildCoordinator {
     private final UnmanagedChannels unmanagedChannels;
     private final RebuildMarker marker;
     private final ExternalTools tools;
+    private final BinlogResetDetector resetDetector = new BinlogResetDetector();
 
     /** True while this process runs a rebuild. */
     private final AtomicBoolean rebuilding = new AtomicBoolean();
@@ -131,22 +132,19 @@ public final class RebuildCoordinator {
 
     /**
      * Detects a binary log reset on a writable server. The server then reuses GTIDs for new transactions, which
-     * replicas skip.
+     * replicas skip. Only the probe thread calls this, with every observation.
      */
-    public void detectLogReset(@Nullable Observation before, Observation after) {
-        if (before == null
-                || !before.writable()
-                || !after.writable()
-                || !after.fullResponse()
-                || !after.instance().equals(before.instance())
-                || after.applied().equals(before.applied())
-                || after.applied().length() > before.applied().length()
-                || marker.content() != null) {
+    public void detectLogReset(Observation observation) {
+        if (!observation.writable()) {
+            resetDetector.onReadOnly();
+            return;
+        }
+        if (!observation.fullResponse()) {
             return;
         }
         PositionKind kind = local.dialect().capabilities().positionKind();
-        Position lost = kind.parse(before.applied()).lostIn(kind.parse(after.applied()));
-        if (!lost.isEmpty()) {
+        Position lost = resetDetector.onWritable(observation.instance(), kind.parse(observation.applied()));
+        if (lost != null && marker.content() == null) {
             LOG.error(
                     "the binary log was reset while the server was writable: {} is missing from its GTID position",
                     lost.abbreviated());
