@@ -334,8 +334,8 @@ public final class AgentNode implements AutoCloseable {
         }
         Problem problem = Problem.warning(
                 ProblemCode.STATE_DIRECTORY_NOT_WRITABLE,
-                "The agent cannot delete its record of the adoption: " + error.getMessage() + ".",
-                "Fix the permissions of that directory.");
+                "The agent cannot record the release: " + error.getMessage() + ".",
+                "Free space in the state directory, and check its permissions and those of the data directory.");
         if (!problem.equals(epochProblem)) {
             LOG.error("{}", problem);
         }
