@@ -57,11 +57,12 @@ public final class EpochReports {
     }
 
     /** The part of a report that is kept for each agent. Whole reports would let fake nodes fill the heap. */
-    private record ServerRole(boolean reached, boolean writable, boolean unleased, boolean receiving, String instance) {
+    private record ServerRole(
+            boolean reached, boolean writable, boolean unleased, boolean hasSource, boolean receiving) {
         static ServerRole of(MemberReport report) {
             boolean unleased = report.state() == ServerState.RUNNING && report.writableEpoch() <= 0;
-            boolean receiving = report.source() != null && report.receiving();
-            return new ServerRole(report.serverReached(), report.writable(), unleased, receiving, report.instance());
+            return new ServerRole(
+                    report.serverReached(), report.writable(), unleased, report.source() != null, report.receiving());
         }
     }
 
@@ -79,7 +80,8 @@ public final class EpochReports {
             agent.stamp = stamp;
         }
         long releasedEpoch = stamp.releasedEpoch();
-        if (releasedEpoch > agent.release.epoch() && releasedEpoch <= MAX_EPOCH) {
+        long knownRelease = stamp.groupId() == agent.release.groupId() ? agent.release.epoch() : 0;
+        if (releasedEpoch > knownRelease && releasedEpoch <= MAX_EPOCH) {
             agent.release = new EpochStamp(stamp.groupId(), releasedEpoch, 0, 0, "", releasedEpoch);
             newer = true;
         }
@@ -125,7 +127,7 @@ public final class EpochReports {
         return agents.values().stream().anyMatch(agent -> {
             boolean stamped = hasStamp(stamps, agent.member);
             if (agent.member.equals(group.primary())) {
-                return wasDemoted(group, agent.role, stamped);
+                return wasDemoted(group, agent.role, stamps);
             }
             // A new server that is about to join a managed group may be writable too.
             boolean released =
@@ -134,13 +136,26 @@ public final class EpochReports {
         });
     }
 
-    private static boolean wasDemoted(Group group, ServerRole primary, boolean stamped) {
-        if (!(group.phase() instanceof Phase.Steady) || !primary.unleased()) {
+    private boolean wasDemoted(Group group, ServerRole primary, SortedMap<String, EpochStamp> stamps) {
+        if (!(group.phase() instanceof Phase.Steady)
+                || !primary.unleased()
+                || group.positionKind().streamed()) {
             return false;
         }
-        boolean replicates = primary.receiving() && !group.positionKind().streamed();
-        return replicates
-                || (!stamped && !primary.writable() && primary.instance().equals(group.primaryInstance()));
+        if (primary.hasSource() && primary.receiving()) {
+            return true;
+        }
+        // Read-only alone proves nothing: an agent that has lost its state directory fences its primary.
+        return !primary.writable()
+                && !hasStamp(stamps, group.primary())
+                && group.replicas().stream()
+                        .anyMatch(replica -> !hasStamp(stamps, replica.name()) && isDetached(replica));
+    }
+
+    private boolean isDetached(Member replica) {
+        return agents.values().stream()
+                .anyMatch(agent ->
+                        agent.member.equals(replica.name()) && agent.role.unleased() && !agent.role.hasSource());
     }
 
     /** True if the log's primary is writable and needs a lease for that, which a released server does not. */

@@ -54,7 +54,7 @@ public final class LogRecovery {
         if (newest.releasedEpoch() > 0) {
             return new Block(
                     message,
-                    Remedy.manualAdoption(snapshot, "", "To manage it again")
+                    Remedy.manualAdoption(snapshot, "", "To manage it again, if no other member has newer data")
                             .precededBy("To leave the group released, stop its agents and run 'hactl group forget "
                                     + group.name() + " --reason ...'."));
         }
@@ -108,7 +108,7 @@ public final class LogRecovery {
 
     static String describe(EpochStamp stamp) {
         if (stamp.releasedEpoch() > 0) {
-            return "a release at epoch " + stamp.releasedEpoch();
+            return "'hactl release' at epoch " + stamp.releasedEpoch();
         }
         return "epoch " + stamp.epoch()
                 + (stamp.primary().isEmpty() ? ", during a switch" : ", primary " + stamp.primary());
