@@ -75,6 +75,8 @@ class DistributionUnitsIT {
     /** Without a master the leases expire, and only a kill can fence a stopped process. */
     private void killsHungServers(SystemdContainer host) throws Exception {
         run(host, "systemctl stop ha-master; each signal STOP; each await exited");
+        // Elasticsearch's launcher outlives the killed server, and starting a unit that is still active does nothing.
+        run(host, "await systemctl is-failed elasticsearch");
         run(host, "systemctl start ha-master elasticsearch; each await writable");
     }
 
