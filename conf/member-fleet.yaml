@@ -1,4 +1,4 @@
-# The member service with 1,000 groups in two data centres: member --config member-fleet.yaml serve (docs/explanation/member-service.md)
+# The member service with 1,000 groups in two data centres: member --config member-fleet.yaml serve (docs/how-to/member-service-deploy.md)
 
 listen: "10.0.1.80:8080"
 allowed-hosts: [members.example]    # host names that clients use, in addition to IP addresses

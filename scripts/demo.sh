@@ -18,7 +18,7 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
                      Redis acknowledges unreplicated writes, which a failover can lose.
   --json             Print a JSON object as the last line: the conditions, outage_ms, phases_ms, acked, lost, two_writers_ms.
   --workload member  Run the member service instead of a plain client, with a cache in each of two sites, two search clusters
-                     and RocketMQ (docs/explanation/member-service.md). At the end, its clients' ledger is compared with all
+                     and RocketMQ (docs/tutorials/member-service.md). At the end, its clients' ledger is compared with all
                      servers. Adds the faults redis, broker and elasticsearch, which kill the active server of that kind,
                      and site, which isolates a whole site (needs root).
   --keep             Leave everything running until Ctrl-C, so that you can try hactl.

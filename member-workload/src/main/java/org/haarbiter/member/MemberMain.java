@@ -241,7 +241,7 @@ public final class MemberMain implements Runnable {
         return 0;
     }
 
-    @Command(description = "Serves requests until it is stopped (see docs/explanation/member-service.md for the API).")
+    @Command(description = "Serves requests until it is stopped (see docs/reference/member-service-api.md).")
     int serve(
             @Option(
                             names = "--audit-interval",
@@ -286,7 +286,7 @@ public final class MemberMain implements Runnable {
     @Command(
             description =
                     "Applies the stream to each cache and search cluster until it is stopped."
-                            + " Requires no shards, so it can also apply documents from other producers (docs/explanation/member-service.md).")
+                            + " Requires no shards, so it can also apply documents from other producers (docs/how-to/elasticsearch-consumer.md).")
     int consume(
             @Option(
                             names = "--only",
