@@ -417,7 +417,7 @@ public final class MemberMain implements Runnable {
     }
 
     private static List<String> schemaStatements() throws IOException {
-        try (InputStream in = Objects.requireNonNull(MemberMain.class.getResourceAsStream("schema.sql"))) {
+        try (InputStream in = Objects.requireNonNull(MemberMain.class.getResourceAsStream("schema/V1__initial.sql"))) {
             String sql = new String(in.readAllBytes(), StandardCharsets.UTF_8).replaceAll("(?m)^--.*\\n", "");
             return Stream.of(sql.split(";", -1))
                     .map(String::strip)

@@ -30,6 +30,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
+import org.haarbiter.member.core.IdempotencyKeys;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStoreException;
@@ -198,7 +199,7 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(429, limitError);
         }
         return switch (route) {
-            case "POST members/1" -> createMember(idempotencyKey(request));
+            case "POST members/1" -> createMember(IdempotencyKeys.token(caller, idempotencyKey(request)));
             case "GET members/1" -> searchByPlatform(caller, request.uri().getRawQuery());
             case "GET members/2" -> getMember(caller, parseId(path.get(1)), minVersion(request));
             case "GET accounts/3" -> account(account(path.get(1), path.get(2)));
@@ -209,8 +210,8 @@ public final class MemberServer implements AutoCloseable {
                     throw notFound(request);
                 }
                 BindResponse result = route.startsWith("PUT")
-                        ? bindings.bind(member, account, idempotencyKey(request))
-                        : bindings.unbind(member, account, idempotencyKey(request));
+                        ? bindings.bind(member, account, IdempotencyKeys.token(caller, idempotencyKey(request)))
+                        : bindings.unbind(member, account, IdempotencyKeys.token(caller, idempotencyKey(request)));
                 if (result.version() > 0) {
                     relay.onChanged(member);
                 }
@@ -423,7 +424,10 @@ public final class MemberServer implements AutoCloseable {
                 throw new RejectedException(
                         409, "member " + member + " already has an account on " + account.platform());
             case VOID ->
-                throw new RejectedException(409, "this Idempotency-Key was already used (retry with a new one)");
+                throw new RejectedException(409, "the request was interrupted and cancelled (retry with a new Idempotency-Key)");
+            case KEY_REUSED ->
+                throw new RejectedException(
+                        422, "this Idempotency-Key was used for a different request (must be new for each request)");
             case NO_MEMBER -> throw new RejectedException(404, "no member " + member);
         };
     }

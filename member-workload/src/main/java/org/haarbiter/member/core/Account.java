@@ -7,18 +7,22 @@ import org.jspecify.annotations.Nullable;
  * An account on a platform. It belongs to at most one member.
  *
  * @param platform 1 to 20 lower-case letters, digits or hyphens
- * @param name the case-sensitive name on the platform: 1 to 100 characters without whitespace or slashes
+ * @param name the case-sensitive name on the platform: 1 to 100 characters without whitespace, control or format
+ *     characters, or slashes
  */
 public record Account(String platform, String name) {
     private static final Pattern PLATFORM = Pattern.compile("[a-z0-9][a-z0-9-]{0,19}");
-    private static final Pattern NAME = Pattern.compile("[^\\s\\p{Cntrl}/]{1,100}");
+
+    /** Excludes Unicode's separators, control and format characters, which make different names look the same. */
+    private static final Pattern NAME = Pattern.compile("[^\\p{Z}\\p{Cc}\\p{Cf}\\p{Cs}/]{1,100}");
 
     /** Returns the client-facing error for an invalid platform or name; null if both are valid. */
     public static @Nullable String validationError(String platform, String name) {
         return !PLATFORM.matcher(platform).matches()
                 ? "platform: '" + platform + "' (must be 1 to 20 lower-case letters, digits or '-')"
                 : !NAME.matcher(name).matches()
-                        ? "account: '" + name + "' (must be 1 to 100 characters without whitespace or '/')"
+                        ? "account: '" + name
+                                + "' (must be 1 to 100 characters without whitespace, invisible characters or '/')"
                         : null;
     }
 

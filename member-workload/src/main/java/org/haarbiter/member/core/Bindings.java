@@ -8,7 +8,9 @@ import org.jspecify.annotations.Nullable;
  * shard reserves the account. The member's shard then decides, in one transaction that consumes the request's token. An
  * abandoned reservation is released only after its token is voided in the member's shard, so a late decision fails.
  *
- * <p>After any failure, a call may be retried with the same token. Thread-safe.
+ * <p>After any failure, a call may be retried with the same {@link IdempotencyKeys#token token}. The member's shard
+ * stores the first result of each token, also a rejection, and every call returns that result, whatever has changed
+ * since. The tokens of different members are independent. Thread-safe.
  */
 public final class Bindings {
     /** The result of a request. */
@@ -23,14 +25,16 @@ public final class Bindings {
         PLATFORM_TAKEN,
         /** There is no such member. */
         NO_MEMBER,
-        /** The token was already used; a new one may succeed. */
-        VOID
+        /** The request was interrupted and cancelled; a new token may succeed. */
+        VOID,
+        /** The token was used for a different request for this member. */
+        KEY_REUSED
     }
 
     /**
      * The response to a request.
      *
-     * @param version the member's version, which increases with each change; 0 if nothing changed
+     * @param version the member's version when the request was first decided; 0 for a rejection
      */
     public record BindResponse(Result result, long version) {}
 
@@ -42,8 +46,20 @@ public final class Bindings {
         USED
     }
 
-    /** The member that has an account, or has reserved it. */
-    public record Owner(long member, String token, boolean settled) {}
+    /**
+     * The decision of the member's shard on a reservation.
+     *
+     * @param bound whether the token binds the account now; a stored response may predate an unbinding
+     */
+    public record Decision(BindResponse response, boolean bound) {}
+
+    /**
+     * The member that has an account, or has reserved it.
+     *
+     * @param reservation distinguishes the reservations of one token, so that a late confirmation of the first does not
+     *     confirm the one that a retry makes after an unbinding
+     */
+    public record Owner(long member, String token, long reservation, boolean settled) {}
 
     /**
      * The result of unbinding an account.
@@ -63,23 +79,26 @@ public final class Bindings {
         @Nullable
         Owner owner(Account account) throws ShardException;
 
-        /** Account's shard: confirms this member's reservation with this token. */
-        void confirm(Account account, long member, String token) throws ShardException;
+        /** Account's shard: confirms this reservation, if it still exists. */
+        void confirm(Account account, Owner owner) throws ShardException;
 
         /** Account's shard: deletes this member's row with this token. */
         void release(Account account, long member, String token) throws ShardException;
 
+        /** Member's shard: unless the token has a result, binds the account if possible and stores the result. */
+        Decision bind(long member, Account account, String token) throws ShardException;
+
         /**
-         * Member's shard: binds the account and consumes the token. Succeeds if the token has already bound the
-         * account.
+         * Member's shard: returns the token's result. If there is none, stores {@link Result#BOUND} if the member already
+         * has the account, and otherwise a rejection.
          */
-        BindResponse bind(long member, Account account, String token) throws ShardException;
+        BindResponse decideWithoutReservation(long member, Account account, String token) throws ShardException;
 
         /**
          * Member's shard: unbinds the account, invalidates the token that bound it, and records that the account's
          * shard must be updated.
          *
-         * @param key the idempotency key; once it is consumed, a retry does not remove a later binding
+         * @param key the request's token; if it has a result, that is returned and nothing changes
          */
         UnbindResponse unbind(long member, Account account, String key) throws ShardException;
 
@@ -113,31 +132,20 @@ public final class Bindings {
     /** Binds an account to a member. */
     public BindResponse bind(long member, Account account, String token) throws ShardException {
         Owner owner = steps.reserve(account, member, token);
-        if (owner.token().equals(token) && owner.member() != member) {
-            // The key was used for another member; both would consider the account theirs.
-            return new BindResponse(Result.VOID, 0);
+        if (owner.member() != member || !owner.token().equals(token)) {
+            return steps.decideWithoutReservation(member, account, token);
         }
-        if (!owner.token().equals(token)) {
-            BindResponse current =
-                    owner.member() == member ? steps.lookup(member, account) : new BindResponse(Result.HELD, 0);
-            if (current.result() != Result.BOUND) {
-                return new BindResponse(Result.HELD, 0);
-            }
-            // Consume this key too, so that a late retry cannot rebind an account that was unbound since.
-            TokenState unused = steps.resolveToken(member, account, token);
-            return current;
-        }
-        BindResponse response = steps.bind(member, account, token);
+        Decision decision = steps.bind(member, account, token);
         try {
-            if (response.result() == Result.BOUND) {
-                steps.confirm(account, member, token);
+            if (decision.bound()) {
+                steps.confirm(account, owner);
             } else {
-                settle(account);
+                steps.release(account, member, token);
             }
         } catch (ShardException e) {
             onUnfinished.accept(account, e);
         }
-        return response;
+        return decision.response();
     }
 
     /**
@@ -177,7 +185,7 @@ public final class Bindings {
             return;
         }
         if (steps.resolveToken(owner.member(), account, owner.token()) == TokenState.BOUND) {
-            steps.confirm(account, owner.member(), owner.token());
+            steps.confirm(account, owner);
         } else {
             steps.release(account, owner.member(), owner.token());
         }

@@ -2,21 +2,22 @@ package org.haarbiter.member.store;
 
 import static org.haarbiter.member.store.ShardSql.insert;
 import static org.haarbiter.member.store.ShardSql.prepare;
+import static org.haarbiter.member.store.ShardSql.queryList;
 import static org.haarbiter.member.store.ShardSql.queryLong;
 import static org.haarbiter.member.store.ShardSql.run;
 import static org.haarbiter.member.store.ShardSql.update;
 
-import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
+import org.haarbiter.member.core.Bindings.Decision;
 import org.haarbiter.member.core.Bindings.Owner;
 import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.Bindings.TokenState;
@@ -30,10 +31,15 @@ import org.jspecify.annotations.Nullable;
 
 /** The transactions of the {@link Bindings} protocol, on the account's shard and on the member's shard. Thread-safe. */
 public final class BindingStore implements Bindings.Steps {
-    private static final int VOID = 0;
-    private static final int BOUND = 1;
-    private static final int UNBOUND = 2;
-    private static final int UNBIND_REQUESTED = 3;
+    private static final String INSERT_RESULT =
+            "INSERT INTO {}.attempt (member_id, token, request, result, version) VALUES ";
+
+    /**
+     * Keeps an existing result, but restarts its retention. The token's reservation may be released next, and a request
+     * in progress could bind without one if the result were purged then.
+     */
+    private static final String INSERT_OR_KEEP_RESULT =
+            INSERT_RESULT + "(?, ?, ?, ?, ?) ON DUPLICATE KEY UPDATE at=NOW(3)";
 
     /** The value of {@code owner.settled} for a locked account; 0 means reserved and 1 confirmed. */
     static final int LOCKED = 2;
@@ -55,15 +61,18 @@ public final class BindingStore implements Bindings.Steps {
         Shard shard = shards.ofAccount(account);
         return executor.autoCommit(shard, connection -> {
             while (true) {
+                long reservation = ThreadLocalRandom.current().nextLong();
                 if (insert(
                         connection,
                         shard,
-                        "INSERT INTO {}.owner (platform, account, member_id, token, settled) VALUES (?, ?, ?, ?, 0)",
+                        "INSERT INTO {}.owner (platform, account, member_id, token, reservation, settled)"
+                                + " VALUES (?, ?, ?, ?, ?, 0)",
                         account.platform(),
                         account.name(),
                         member,
-                        token)) {
-                    return new Owner(member, token, false);
+                        token,
+                        reservation)) {
+                    return new Owner(member, token, reservation, false);
                 }
                 Owner owner = owner(connection, shard, account);
                 if (owner != null) {
@@ -84,24 +93,26 @@ public final class BindingStore implements Bindings.Steps {
         try (PreparedStatement statement = prepare(
                         connection,
                         shard,
-                        "SELECT member_id, token, settled FROM {}.owner WHERE platform=? AND account=?",
+                        "SELECT member_id, token, reservation, settled FROM {}.owner WHERE platform=? AND account=?",
                         account.platform(),
                         account.name());
                 ResultSet rows = statement.executeQuery()) {
-            return rows.next() ? new Owner(rows.getLong(1), rows.getString(2), rows.getBoolean(3)) : null;
+            return rows.next() ? new Owner(rows.getLong(1), rows.getString(2), rows.getLong(3), rows.getBoolean(4)) : null;
         }
     }
 
     /** Confirms the reservation in the background. The caller need not wait, because the decision is already made. */
     @Override
-    public void confirm(Account account, long member, String token) {
+    public void confirm(Account account, Owner owner) {
         deferred.add(
                 shards.ofAccount(account),
-                "UPDATE {}.owner SET settled=1 WHERE platform=? AND account=? AND token=? AND member_id=? AND settled=0",
+                "UPDATE {}.owner SET settled=1 WHERE platform=? AND account=? AND token=? AND member_id=?"
+                        + " AND reservation=? AND settled=0",
                 account.platform(),
                 account.name(),
-                token,
-                member);
+                owner.token(),
+                owner.member(),
+                owner.reservation());
     }
 
     @Override
@@ -156,7 +167,7 @@ public final class BindingStore implements Bindings.Steps {
                             owner.token()));
             return restore(account, member);
         }
-        confirm(account, member, token);
+        confirm(account, owner);
         return true;
     }
 
@@ -176,88 +187,116 @@ public final class BindingStore implements Bindings.Steps {
     }
 
     @Override
-    public BindResponse bind(long member, Account account, String token) throws ShardException {
+    public Decision bind(long member, Account account, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
-        Statements statements = new Statements()
+        Statements binding = new Statements()
                 .with(MemberStore.LOCK_MEMBER, member)
-                .with("INSERT INTO {}.attempt (token, outcome) VALUES (?, " + BOUND + ")", token)
                 .with(
                         "INSERT INTO {}.binding (member_id, platform, account, token) VALUES (?, ?, ?, ?)",
                         member,
                         account.platform(),
                         account.name(),
                         token);
-        Statements unused = members.bumpVersion(statements, member);
+        Statements statements = members.bumpVersion(binding, member)
+                .with(
+                        INSERT_RESULT + "(?, ?, ?, ?, LAST_INSERT_ID())",
+                        member,
+                        token,
+                        bindRequest(account),
+                        Result.BOUND.name());
         return executor.execute(shard, Step.NEXT, true, connection -> {
-            Long version = null;
-            boolean inserted = true;
+            Result rejection = Result.NO_MEMBER;
             try {
-                version = queryLong(connection, shard, statements.sql(), statements.values());
+                Long version = queryLong(connection, shard, statements.sql(), statements.values());
+                if (version != null) {
+                    return new Decision(new BindResponse(Result.BOUND, version + 1), true);
+                }
             } catch (SQLException e) {
                 if (e.getErrorCode() != ShardSql.ER_DUP_ENTRY) {
                     throw e;
                 }
-                inserted = false;
-            }
-            if (inserted && version != null) {
-                return new BindResponse(Result.BOUND, version + 1);
+                // If the duplicate is the token, its stored result takes precedence.
+                rejection = Result.PLATFORM_TAKEN;
             }
             // Undo the partial transaction.
             run(connection, "ROLLBACK");
-            return inserted
-                    ? new BindResponse(Result.NO_MEMBER, 0)
-                    : bindConflictResponse(connection, shard, member, account, token);
+            BindResponse response = rejectUnlessBound(connection, shard, member, account, token, rejection);
+            return new Decision(response, bound(connection, shard, member, account, token));
         });
     }
 
-    /** Determines from the shard why a token could not bind an account. */
-    private static BindResponse bindConflictResponse(
-            Connection connection, Shard shard, long member, Account account, String token) throws SQLException {
-        Long version = version(connection, shard, member, account, token);
-        if (version != null) {
-            // A retry of the same request.
-            return new BindResponse(Result.BOUND, version);
-        }
-        // The key was used for another account, or is no longer valid.
-        boolean used = queryLong(connection, shard, "SELECT 1 FROM {}.attempt WHERE token=?", token) != null;
-        return new BindResponse(used ? Result.VOID : Result.PLATFORM_TAKEN, 0);
+    @Override
+    public BindResponse decideWithoutReservation(long member, Account account, String token) throws ShardException {
+        Shard shard = shards.ofMember(member);
+        return executor.execute(
+                shard,
+                Step.NEXT,
+                false,
+                connection -> rejectUnlessBound(connection, shard, member, account, token, Result.HELD));
+    }
+
+    /** Decides a request that binds nothing. It succeeds if the member already has the account. */
+    private static BindResponse rejectUnlessBound(
+            Connection connection, Shard shard, long member, Account account, String token, Result rejection)
+            throws SQLException {
+        BindResponse current = lookup(connection, shard, member, account);
+        BindResponse proposed = current.result() == Result.BOUND ? current : new BindResponse(rejection, 0);
+        return storeResult(connection, shard, member, token, bindRequest(account), proposed);
+    }
+
+    /** Stores the proposed result unless the token has one, and returns the response to this request. */
+    private static BindResponse storeResult(
+            Connection connection, Shard shard, long member, String token, String request, BindResponse proposed)
+            throws SQLException {
+        String result = proposed.result().name();
+        int unused =
+                update(connection, shard, INSERT_OR_KEEP_RESULT, member, token, request, result, proposed.version());
+        return queryList(
+                        connection,
+                        shard,
+                        row -> row.getString(1).equals(request)
+                                ? new BindResponse(Result.valueOf(row.getString(2)), row.getLong(3))
+                                : new BindResponse(Result.KEY_REUSED, 0),
+                        "SELECT request, result, version FROM {}.attempt WHERE member_id=? AND token=?",
+                        member,
+                        token)
+                .get(0);
+    }
+
+    private static String bindRequest(Account account) {
+        return "bind " + account;
     }
 
     @Override
     public UnbindResponse unbind(long member, Account account, String key) throws ShardException {
         Shard shard = shards.ofMember(member);
+        String request = "unbind " + account;
         return executor.execute(shard, connection -> {
             Long version = MemberStore.lock(connection, shard, member);
-            if (version == null) {
-                return new UnbindResponse(new BindResponse(Result.NO_MEMBER, 0), null);
+            String token = token(connection, shard, "binding", member, account);
+            if (version != null && token != null) {
+                // Only the first statement can fail with a duplicate key, so a retry changes nothing.
+                Statements unbinding = new Statements()
+                        .with(INSERT_RESULT + "(?, ?, ?, ?, ?)", member, key, request, Result.FREE.name(), version + 1)
+                        .with(
+                                "REPLACE INTO {}.pending_release (token, member_id, platform, account) VALUES (?, ?, ?, ?)",
+                                token,
+                                member,
+                                account.platform(),
+                                account.name())
+                        .with("DELETE FROM {}.binding WHERE member_id=? AND platform=?", member, account.platform())
+                        .with(INSERT_OR_KEEP_RESULT, member, token, bindRequest(account), Result.VOID.name(), 0);
+                Statements statements = members.bumpVersion(unbinding, member);
+                if (insert(connection, shard, statements.sql(), statements.values())) {
+                    return new UnbindResponse(new BindResponse(Result.FREE, version + 1), token);
+                }
             }
-            // Scope the token to this request, because the same key may have bound the account or unbound another.
-            String attemptToken = UUID.nameUUIDFromBytes(
-                            (key + " " + member + " " + account).getBytes(StandardCharsets.UTF_8))
-                    .toString();
-            boolean first = insert(
-                    connection,
-                    shard,
-                    "INSERT INTO {}.attempt (token, outcome) VALUES (?, " + UNBIND_REQUESTED + ")",
-                    attemptToken);
-            String token = first ? token(connection, shard, "binding", member, account) : null;
-            if (token == null) {
-                // An earlier call may have failed before it updated the account's shard.
-                return new UnbindResponse(
-                        new BindResponse(Result.FREE, version),
-                        token(connection, shard, "pending_release", member, account));
-            }
-            Statements statements = new Statements()
-                    .with(
-                            "INSERT INTO {}.pending_release (token, member_id, platform, account) VALUES (?, ?, ?, ?)",
-                            token,
-                            member,
-                            account.platform(),
-                            account.name())
-                    .with("DELETE FROM {}.binding WHERE token=?", token)
-                    .with("REPLACE INTO {}.attempt (token, outcome) VALUES (?, " + UNBOUND + ")", token);
-            int unused = update(connection, shard, members.bumpVersion(statements, member));
-            return new UnbindResponse(new BindResponse(Result.FREE, version + 1), token);
+            BindResponse proposed =
+                    version == null ? new BindResponse(Result.NO_MEMBER, 0) : new BindResponse(Result.FREE, version);
+            // An earlier call may have failed before it updated the account's shard.
+            return new UnbindResponse(
+                    storeResult(connection, shard, member, key, request, proposed),
+                    token(connection, shard, "pending_release", member, account));
         });
     }
 
@@ -267,7 +306,13 @@ public final class BindingStore implements Bindings.Steps {
      */
     @Override
     public void markReleased(long member, Account account, String token) {
-        deferred.add(shards.ofMember(member), "DELETE FROM {}.pending_release WHERE token=?", token);
+        deferred.add(
+                shards.ofMember(member),
+                "DELETE FROM {}.pending_release WHERE member_id=? AND platform=? AND account=? AND token=?",
+                member,
+                account.platform(),
+                account.name(),
+                token);
         // Used only for reports, so it is not rewritten if a failover loses it.
         deferred.add(
                 shards.ofAccount(account),
@@ -285,47 +330,35 @@ public final class BindingStore implements Bindings.Steps {
             if (bound(connection, shard, member, account, token)) {
                 return TokenState.BOUND;
             }
-            if (insert(connection, shard, "INSERT INTO {}.attempt (token, outcome) VALUES (?, " + VOID + ")", token)) {
-                return TokenState.USED;
-            }
-            // The token was used, possibly concurrently.
+            int unused = update(
+                    connection, shard, INSERT_OR_KEEP_RESULT, member, token, bindRequest(account), Result.VOID.name(), 0);
+            // The token may have bound the account concurrently.
             return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
         });
     }
 
     private static boolean bound(Connection connection, Shard shard, long member, Account account, String token)
             throws SQLException {
-        return version(connection, shard, member, account, token) != null;
-    }
-
-    /** The member's version, if this token has bound the account to the member; otherwise null. */
-    private static @Nullable Long version(
-            Connection connection, Shard shard, long member, Account account, String token) throws SQLException {
-        return queryLong(
-                connection,
-                shard,
-                "SELECT m.version FROM {}.member m JOIN {}.binding b USING (member_id)"
-                        + " WHERE b.token=? AND member_id=? AND platform=? AND account=?",
-                token,
-                member,
-                account.platform(),
-                account.name());
+        return token.equals(token(connection, shard, "binding", member, account));
     }
 
     @Override
     public BindResponse lookup(long member, Account account) throws ShardException {
         Shard shard = shards.ofMember(member);
-        return executor.execute(shard, Step.NEXT, false, connection -> {
-            Long version = queryLong(
-                    connection,
-                    shard,
-                    "SELECT m.version FROM {}.member m JOIN {}.binding b USING (member_id)"
-                            + " WHERE member_id=? AND platform=? AND account=?",
-                    member,
-                    account.platform(),
-                    account.name());
-            return version == null ? new BindResponse(Result.FREE, 0) : new BindResponse(Result.BOUND, version);
-        });
+        return executor.execute(shard, Step.NEXT, false, connection -> lookup(connection, shard, member, account));
+    }
+
+    private static BindResponse lookup(Connection connection, Shard shard, long member, Account account)
+            throws SQLException {
+        Long version = queryLong(
+                connection,
+                shard,
+                "SELECT m.version FROM {}.member m JOIN {}.binding b USING (member_id)"
+                        + " WHERE member_id=? AND platform=? AND account=?",
+                member,
+                account.platform(),
+                account.name());
+        return version == null ? new BindResponse(Result.FREE, 0) : new BindResponse(Result.BOUND, version);
     }
 
     /** Reservations older than {@code seconds}, whose requests were abandoned. Skips the first {@code offset} rows. */

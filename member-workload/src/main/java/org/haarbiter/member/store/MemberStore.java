@@ -42,7 +42,7 @@ public final class MemberStore {
         this.sinks = sinks;
     }
 
-    /** Creates a member if none has this ID. Returns its version, or 0 if another token created it. */
+    /** Creates a member if none has this ID. Returns 1, its first version, or 0 if another token created it. */
     public long create(long member, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
         Statements statements = addToOutbox(
@@ -56,7 +56,7 @@ public final class MemberStore {
                 return 1L;
             }
             Long version = queryLong(
-                    connection, shard, "SELECT version FROM {}.member WHERE member_id=? AND token=?", member, token);
+                    connection, shard, "SELECT 1 FROM {}.member WHERE member_id=? AND token=?", member, token);
             return version == null ? 0L : version;
         });
     }

@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import org.haarbiter.member.core.Bindings.BindResponse;
+import org.haarbiter.member.core.Bindings.Decision;
 import org.haarbiter.member.core.Bindings.Owner;
 import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.Bindings.TokenState;
@@ -25,32 +27,41 @@ import org.junit.jupiter.api.Test;
 class BindingsTest {
     private static final Account ACCOUNT = new Account("wechat", "anna");
 
+    private record StoredResult(boolean bind, BindResponse response) {}
+
+    /** The response that a client received. */
+    private record Reply(long member, String token, boolean bind, BindResponse response) {}
+
     /** The account's state on the shards. */
     private record ShardState(
             @Nullable Owner owner,
+            long reservations,
             Map<Long, String> bound,
-            Map<String, TokenState> tokens,
+            Map<String, StoredResult> results,
             Map<String, Long> pendingReleases) {
-        static final ShardState EMPTY = new ShardState(null, Map.of(), Map.of(), Map.of());
+        static final ShardState EMPTY = new ShardState(null, 0, Map.of(), Map.of(), Map.of());
 
         ShardState with(@Nullable Owner next) {
-            return new ShardState(next, bound, tokens, pendingReleases);
+            return new ShardState(
+                    next, next == null ? reservations : next.reservation(), bound, results, pendingReleases);
         }
 
         ShardState pendingReleases(String token, @Nullable Long member) {
-            TreeMap<String, Long> updated = new TreeMap<>(pendingReleases);
-            if (member == null) {
-                updated.remove(token);
-            } else {
-                updated.put(token, member);
-            }
-            return new ShardState(owner, bound, tokens, Map.copyOf(updated));
+            return new ShardState(owner, reservations, bound, results, put(pendingReleases, token, member));
         }
 
-        ShardState with(Map<Long, String> nextBound, String token, TokenState outcome) {
-            TreeMap<String, TokenState> updated = new TreeMap<>(tokens);
-            updated.put(token, outcome);
-            return new ShardState(owner, nextBound, Map.copyOf(updated), pendingReleases);
+        ShardState withBinding(long member, @Nullable String token) {
+            return new ShardState(owner, reservations, put(bound, member, token), results, pendingReleases);
+        }
+
+        ShardState withResult(String token, StoredResult result) {
+            return new ShardState(owner, reservations, bound, put(results, token, result), pendingReleases);
+        }
+
+        private static <K, V> Map<K, V> put(Map<K, V> map, K key, @Nullable V value) {
+            Map<K, V> updated = new TreeMap<>(map);
+            updated.compute(key, (unused, previous) -> value);
+            return updated;
         }
     }
 
@@ -67,9 +78,13 @@ class BindingsTest {
     /** Thrown after the single new step. */
     private static final class YieldException extends RuntimeException {
         private static final long serialVersionUID = 1;
+
+        YieldException() {
+            super(null, null, false, false);
+        }
     }
 
-    /** Each member is on its own shard, so tokens are scoped to the member. */
+    /** Tokens are scoped to the member. */
     private static String tokenKey(long member, String token) {
         return member + ":" + token;
     }
@@ -111,7 +126,7 @@ class BindingsTest {
         @Override
         public Owner reserve(Account account, long member, String token) {
             return (Owner) next(() -> {
-                Owner owner = shards.owner() == null ? new Owner(member, token, false) : shards.owner();
+                Owner owner = shards.owner() == null ? new Owner(member, token, shards.reservations() + 1, false) : shards.owner();
                 shards = shards.with(owner);
                 return owner;
             });
@@ -124,11 +139,10 @@ class BindingsTest {
         }
 
         @Override
-        public void confirm(Account account, long member, String token) {
+        public void confirm(Account account, Owner owner) {
             Object unused = next(() -> {
-                Owner owner = shards.owner();
-                if (owner != null && owner.member() == member && owner.token().equals(token)) {
-                    shards = shards.with(new Owner(owner.member(), token, true));
+                if (owner.equals(shards.owner())) {
+                    shards = shards.with(new Owner(owner.member(), owner.token(), owner.reservation(), true));
                 }
                 return "owned";
             });
@@ -145,39 +159,41 @@ class BindingsTest {
             });
         }
 
+        private BindResponse storeResult(long member, String token, boolean bind, Result proposed) {
+            StoredResult stored = shards.results()
+                    .getOrDefault(tokenKey(member, token), new StoredResult(bind, new BindResponse(proposed, 1)));
+            shards = shards.withResult(tokenKey(member, token), stored);
+            return stored.bind() == bind ? stored.response() : new BindResponse(Result.KEY_REUSED, 0);
+        }
+
         @Override
-        public BindResponse bind(long member, Account account, String token) {
-            return (BindResponse) next(() -> {
-                TokenState before = shards.tokens().get(tokenKey(member, token));
-                if (before != null) {
-                    return new BindResponse(before == TokenState.BOUND ? Result.BOUND : Result.VOID, 0);
+        public Decision bind(long member, Account account, String token) {
+            return (Decision) next(() -> {
+                if (!shards.results().containsKey(tokenKey(member, token))
+                        && !shards.bound().containsKey(member)) {
+                    shards = shards.withBinding(member, token);
                 }
-                if (shards.bound().containsKey(member)) {
-                    return new BindResponse(Result.PLATFORM_TAKEN, 0);
-                }
-                TreeMap<Long, String> bound = new TreeMap<>(shards.bound());
-                bound.put(member, token);
-                shards = shards.with(Map.copyOf(bound), tokenKey(member, token), TokenState.BOUND);
-                return new BindResponse(Result.BOUND, 1);
+                return new Decision(
+                        storeResult(member, token, true, Result.BOUND),
+                        token.equals(shards.bound().get(member)));
             });
+        }
+
+        @Override
+        public BindResponse decideWithoutReservation(long member, Account account, String token) {
+            return (BindResponse) next(() ->
+                    storeResult(member, token, true, shards.bound().containsKey(member) ? Result.BOUND : Result.HELD));
         }
 
         @Override
         public UnbindResponse unbind(long member, Account account, String key) {
             return (UnbindResponse) next(() -> {
                 String token = shards.bound().get(member);
-                boolean first = !shards.tokens().containsKey(tokenKey(member, key));
-                if (first) {
-                    shards = shards.with(shards.bound(), tokenKey(member, key), TokenState.USED);
-                }
-                if (first && token != null) {
-                    TreeMap<Long, String> bound = new TreeMap<>(shards.bound());
-                    bound.remove(member);
-                    shards = shards.with(Map.copyOf(bound), tokenKey(member, token), TokenState.USED)
-                            .pendingReleases(tokenKey(member, token), member);
+                if (token != null && !shards.results().containsKey(tokenKey(member, key))) {
+                    shards = shards.withBinding(member, null).pendingReleases(tokenKey(member, token), member);
                 }
                 return new UnbindResponse(
-                        new BindResponse(Result.FREE, 1),
+                        storeResult(member, key, false, Result.FREE),
                         shards.pendingReleases().entrySet().stream()
                                 .filter(entry -> entry.getValue() == member)
                                 .map(entry -> token(entry.getKey()))
@@ -197,10 +213,8 @@ class BindingsTest {
         @Override
         public TokenState resolveToken(long member, Account account, String token) {
             return (TokenState) next(() -> {
-                if (!shards.tokens().containsKey(tokenKey(member, token))) {
-                    shards = shards.with(shards.bound(), tokenKey(member, token), TokenState.USED);
-                }
-                return shards.tokens().getOrDefault(tokenKey(member, token), TokenState.USED);
+                BindResponse unused = storeResult(member, token, true, Result.VOID);
+                return token.equals(shards.bound().get(member)) ? TokenState.BOUND : TokenState.USED;
             });
         }
 
@@ -271,6 +285,7 @@ class BindingsTest {
             assertThat(state.shards().bound())
                     .as("members of one account, %s", state)
                     .hasSizeLessThan(2);
+            assertStableResults(state);
             ShardState finalState = settleAll(state.shards());
             assertThat(
                             finalState.owner() == null
@@ -288,6 +303,31 @@ class BindingsTest {
             }
         }
         return seen.size();
+    }
+
+    /** Duplicates get the same response, and of two different requests with one token exactly one is an error. */
+    private static void assertStableResults(State state) {
+        Map<String, Reply> firstReplies = new HashMap<>();
+        for (Progress request : state.requests()) {
+            if (request.result() instanceof Reply reply) {
+                Reply first = firstReplies.computeIfAbsent(tokenKey(reply.member(), reply.token()), key -> reply);
+                if (first.bind() == reply.bind()) {
+                    assertThat(reply).as("duplicates, %s", state).isEqualTo(first);
+                } else {
+                    assertThat(List.of(first.response().result(), reply.response().result()))
+                            .as("different requests, %s", state)
+                            .containsOnlyOnce(Result.KEY_REUSED);
+                }
+            }
+        }
+    }
+
+    private static Request bind(long member, String token) {
+        return bindings -> new Reply(member, token, true, bindings.bind(member, ACCOUNT, token));
+    }
+
+    private static Request unbind(long member, String token) {
+        return bindings -> new Reply(member, token, false, bindings.unbind(member, ACCOUNT, token));
     }
 
     private static Object settle(Bindings bindings) throws ShardException {
@@ -313,12 +353,22 @@ class BindingsTest {
                 bindings -> bindings.unbind(1, ACCOUNT, "x"),
                 bindings -> List.of(bindings.unbind(1, ACCOUNT, "y"), bindings.bind(1, ACCOUNT, "b")),
                 BindingsTest::settle));
-        // The client retries with the same token while its first request is still running.
-        explore(List.of(
-                bindings -> bindings.bind(1, ACCOUNT, "a"),
-                bindings -> bindings.bind(1, ACCOUNT, "a"),
-                bindings -> bindings.bind(2, ACCOUNT, "b"),
-                BindingsTest::settle));
+    }
+
+    @Test
+    void duplicatesGetOneResultUnderAllInterleavings() throws Exception {
+        explore(List.of(bind(1, "a"), bind(1, "a"), bind(2, "b"), BindingsTest::settle));
+        // The account becomes free between the duplicates.
+        explore(List.of(bind(1, "a"), bind(1, "a"), bind(2, "b"), unbind(2, "x")));
+        // The binding is removed between the duplicates.
+        explore(List.of(bind(1, "a"), bind(1, "a"), unbind(1, "x"), BindingsTest::settle));
+        // The member binds the account with another token.
+        explore(List.of(bind(1, "a"), bind(1, "a"), bind(1, "b"), unbind(1, "x")));
+    }
+
+    @Test
+    void tokenOfAnotherRequestIsRejectedUnderAllInterleavings() throws Exception {
+        explore(List.of(bind(1, "a"), unbind(1, "a"), bind(2, "b"), BindingsTest::settle));
     }
 
     /** A client retries after a lost response, while another client has bound the account again. */
@@ -371,6 +421,6 @@ class BindingsTest {
             state = step(state, 0, bindings -> bindings.bind(1, ACCOUNT, "a"));
         }
         assertThat(state.requests().get(0).result()).isEqualTo(new BindResponse(Result.BOUND, 1));
-        assertThat(state.shards().owner()).isEqualTo(new Owner(1, "a", true));
+        assertThat(state.shards().owner()).isEqualTo(new Owner(1, "a", 1, true));
     }
 }

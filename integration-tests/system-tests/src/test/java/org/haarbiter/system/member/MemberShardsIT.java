@@ -137,7 +137,7 @@ class MemberShardsIT {
         assertThat(bindings.bind(1, ANNA, "key-a")).isEqualTo(new BindResponse(Result.BOUND, 2));
         assertThat(bindings.bind(2, ANNA, "key-b").result()).isEqualTo(Result.HELD);
         assertThat(bindings.bind(1, new Account("other", "anna"), "key-a").result())
-                .isEqualTo(Result.VOID);
+                .isEqualTo(Result.KEY_REUSED);
         assertThat(bindings.bind(1, BERTA, "key-c").result()).isEqualTo(Result.PLATFORM_TAKEN);
         assertThat(bindings.memberOf(ANNA)).isEqualTo(1);
         // The rejected requests left no state behind.
@@ -146,7 +146,7 @@ class MemberShardsIT {
         Account earlyAccount = new Account("other", "carla");
         assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.NO_MEMBER);
         assertThat(shards.members().create(3, "m3")).isEqualTo(1);
-        assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.VOID);
+        assertThat(bindings.bind(3, earlyAccount, "key-e").result()).isEqualTo(Result.NO_MEMBER);
         assertThat(shards.bindings().resolveToken(3, earlyAccount, "key-f")).isEqualTo(TokenState.USED);
         assertThat(bindings.bind(3, earlyAccount, "key-f").result()).isEqualTo(Result.VOID);
         assertThat(bindings.bind(3, earlyAccount, "key-g")).isEqualTo(new BindResponse(Result.BOUND, 2));
@@ -154,7 +154,8 @@ class MemberShardsIT {
 
         assertThat(bindings.unbind(1, ANNA, "off")).isEqualTo(new BindResponse(Result.FREE, 3));
         assertThat(bindings.unbind(1, ANNA, "off")).isEqualTo(new BindResponse(Result.FREE, 3));
-        assertThat(bindings.bind(1, ANNA, "key-a").result()).isEqualTo(Result.VOID);
+        assertThat(bindings.bind(1, ANNA, "key-a")).isEqualTo(new BindResponse(Result.BOUND, 2));
+        assertThat(shards.bindings().owner(ANNA)).isNull();
         assertThat(bindings.bind(2, new Account("third", "anna"), "key-h"))
                 .isEqualTo(new BindResponse(Result.BOUND, 3));
         for (long member = 1; member <= 3; member++) {

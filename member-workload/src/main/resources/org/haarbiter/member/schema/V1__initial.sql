@@ -1,11 +1,12 @@
--- The schema of one shard. Every statement is idempotent. The member table's comment records the shard's buckets.
+-- Version 1 of a shard's schema. Every statement is idempotent, and every table declares its collation, because
+-- the database may have been created with another one. The member table's comment records the shard's buckets.
 CREATE DATABASE IF NOT EXISTS {schema} CHARACTER SET utf8mb4 COLLATE utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS {schema}.member (
   member_id BIGINT NOT NULL PRIMARY KEY,
   version BIGINT NOT NULL,
   token VARCHAR(100) NOT NULL,
   updated_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3),
-  KEY (updated_at)) COMMENT '{buckets}';
+  KEY (updated_at)) COLLATE utf8mb4_bin COMMENT '{buckets}';
 -- Transactional outbox: changed members that have not yet been delivered to a sink (the stream or a derived store).
 CREATE TABLE IF NOT EXISTS {schema}.outbox (
   sink VARCHAR(80) NOT NULL,
@@ -13,41 +14,45 @@ CREATE TABLE IF NOT EXISTS {schema}.outbox (
   version BIGINT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (sink, member_id),
-  KEY (sink, at));
+  KEY (sink, at)) COLLATE utf8mb4_bin;
 -- The source of truth for bindings. A member has at most one account per platform.
 CREATE TABLE IF NOT EXISTS {schema}.binding (
   member_id BIGINT NOT NULL,
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
-  token VARCHAR(100) NOT NULL UNIQUE,
+  token VARCHAR(100) NOT NULL,
   bound_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-  PRIMARY KEY (member_id, platform));
--- Used idempotency keys. outcome: 0 invalidated, 1 bound an account, 2 bound an account that was later unbound,
--- 3 unbind request.
+  PRIMARY KEY (member_id, platform)) COLLATE utf8mb4_bin;
+-- The result of each request, by its idempotency token. request: such as 'bind wechat:anna'. result: a Bindings.Result.
 CREATE TABLE IF NOT EXISTS {schema}.attempt (
-  token VARCHAR(100) NOT NULL PRIMARY KEY,
-  outcome TINYINT NOT NULL,
+  member_id BIGINT NOT NULL,
+  token VARCHAR(100) NOT NULL,
+  request VARCHAR(130) NOT NULL,
+  result VARCHAR(20) NOT NULL,
+  version BIGINT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-  KEY (at));
+  PRIMARY KEY (member_id, token),
+  KEY (at)) COLLATE utf8mb4_bin;
 -- Unbound accounts whose owner row, in the account's shard, has not been deleted yet.
 CREATE TABLE IF NOT EXISTS {schema}.pending_release (
-  token VARCHAR(100) NOT NULL PRIMARY KEY,
+  token VARCHAR(100) NOT NULL,
   member_id BIGINT NOT NULL,
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-  KEY (member_id),
-  KEY (at));
+  PRIMARY KEY (member_id, platform, account, token),
+  KEY (at)) COLLATE utf8mb4_bin;
 -- The member that owns each account. settled: 0 reserved, 1 confirmed, 2 locked by an audit (bound to two members).
 CREATE TABLE IF NOT EXISTS {schema}.owner (
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
   member_id BIGINT NOT NULL,
   token VARCHAR(100) NOT NULL,
+  reservation BIGINT NOT NULL DEFAULT 0,
   settled TINYINT NOT NULL,
   reserved_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account),
-  KEY (settled, reserved_at));
+  KEY (settled, reserved_at)) COLLATE utf8mb4_bin;
 -- Members that unbound an account in the last 30 days. The audit reports accounts that are rebound frequently.
 CREATE TABLE IF NOT EXISTS {schema}.former_member (
   platform VARCHAR(20) NOT NULL,
@@ -55,7 +60,7 @@ CREATE TABLE IF NOT EXISTS {schema}.former_member (
   member_id BIGINT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account, member_id),
-  KEY (at));
+  KEY (at)) COLLATE utf8mb4_bin;
 -- Audit findings. Only the table in the first shard is used.
 CREATE TABLE IF NOT EXISTS {schema}.finding (
   platform VARCHAR(20) NOT NULL,
@@ -65,7 +70,7 @@ CREATE TABLE IF NOT EXISTS {schema}.finding (
   repaired BOOLEAN NOT NULL,
   reason MEDIUMTEXT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
-  PRIMARY KEY (platform, account, member_id, kind));
+  PRIMARY KEY (platform, account, member_id, kind)) COLLATE utf8mb4_bin;
 -- Scheduled jobs that run on one service instance at a time, and the instance that is running each.
 CREATE TABLE IF NOT EXISTS {schema}.job (
   task_name VARCHAR(100) NOT NULL,
@@ -82,4 +87,4 @@ CREATE TABLE IF NOT EXISTS {schema}.job (
   priority SMALLINT,
   PRIMARY KEY (task_name, task_instance),
   KEY (execution_time),
-  KEY (last_heartbeat))
+  KEY (last_heartbeat)) COLLATE utf8mb4_bin;
