@@ -25,6 +25,7 @@ import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.api.MemberServer;
 import org.haarbiter.member.core.Account;
@@ -45,9 +46,12 @@ import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
 import org.haarbiter.member.jobs.ConsistencyAudit.StaleMember;
 import org.haarbiter.member.jobs.CorruptionInjector;
 import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.load.ArbiterSwitch;
 import org.haarbiter.member.load.LedgerChecker;
 import org.haarbiter.member.load.LedgerEntry;
 import org.haarbiter.member.load.LoadGenerator;
+import org.haarbiter.member.load.LookupChecker;
+import org.haarbiter.member.load.OutageReport;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.member.stream.RocketMqTopic;
@@ -184,7 +188,7 @@ public final class MemberMain implements Runnable {
     public void run() {
         throw new ParameterException(
                 Objects.requireNonNull(spec).commandLine(),
-                "missing command (must be serve, consume, check, schema, load, verify, audit, repair, help or version)");
+                "missing command (must be serve, consume, check, schema, load, verify, report, audit, repair, help or version)");
     }
 
     private MemberSettings settings() {
@@ -433,15 +437,19 @@ public final class MemberMain implements Runnable {
             @Option(names = "--url", required = true, description = "The service, such as http://127.0.0.1:8080.")
                     URI url,
             @Option(
-                            names = "--caller",
-                            defaultValue = "load",
-                            paramLabel = "NAME",
-                            description = "The client name for the service's rate limits (default: load).")
-                    String caller,
+                            names = "--token-file",
+                            paramLabel = "FILE",
+                            description = "A file with the caller's token, readable only by you (default: no token).")
+                    @Nullable Path tokenFile,
             @Option(names = "--rate", defaultValue = "100", description = "Requests per second (default: 100).")
                     int rate,
             @Option(names = "--reads", defaultValue = "2", description = "Members read for each binding (default: 2).")
                     int reads,
+            @Option(
+                            names = "--lookups",
+                            defaultValue = "2",
+                            description = "Accounts looked up for each binding (default: 2).")
+                    int lookups,
             @Option(names = "--seconds", defaultValue = "30", description = "The duration (default: 30).") int seconds,
             @Option(names = "--ledger", required = true, paramLabel = "FILE", description = "The ledger file to write.")
                     Path ledger,
@@ -453,8 +461,8 @@ public final class MemberMain implements Runnable {
                                     + " missing-owner, orphaned-owner or stale. Needs --config.")
                     CorruptionInjector.@Nullable Kind corruption)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
-        if (reads < 0 || reads > 100) {
-            throw usageError("--reads " + reads + " (must be 0 to 100)");
+        if (reads < 0 || reads > 100 || lookups < 0 || lookups > 100) {
+            throw usageError("--reads " + reads + ", --lookups " + lookups + " (must be 0 to 100 each)");
         }
         if (rate < 1 || rate > 100_000 || seconds < 1 || seconds > 86_400) {
             throw usageError("--rate " + rate + ", --seconds " + seconds + " (must be 1 to 100000 and 1 to 86400)");
@@ -462,8 +470,9 @@ public final class MemberMain implements Runnable {
         if (url.getHost() == null || !Set.of("http", "https").contains(String.valueOf(url.getScheme()))) {
             throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
         }
-        if (!caller.matches("[!-~]{1,100}")) {
-            throw usageError("--caller '" + caller + "' (must be 1 to 100 ASCII characters without spaces)");
+        String token = tokenFile == null ? null : OwnerOnlyFile.read(tokenFile).strip();
+        if (token != null && !token.matches("[!-~]+")) {
+            throw usageError("--token-file " + tokenFile + " (must contain one ASCII token without spaces)");
         }
         if (Files.isDirectory(ledger)
                 || !Files.isWritable(
@@ -480,7 +489,7 @@ public final class MemberMain implements Runnable {
             }
         }
         LoadGenerator.Summary summary =
-                new LoadGenerator(url, caller, rate, reads, Duration.ofSeconds(seconds)).run(ledger);
+                new LoadGenerator(url, token, rate, reads, lookups, Duration.ofSeconds(seconds)).run(ledger);
         print(summary, summary.message());
         if (corruption != null) {
             int unused = withLongGrace((settings, shards, bindings, stores) -> {
@@ -508,9 +517,7 @@ public final class MemberMain implements Runnable {
                                     "How long to wait for the service to finish interrupted requests (default: 20).")
                     int waitSeconds)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
-        if (!Files.isRegularFile(ledger)) {
-            throw usageError("--ledger " + ledger + " is not a file (must be a ledger written by 'member load')");
-        }
+        requireLedger(ledger);
         List<LedgerEntry> entries = LedgerEntry.read(ledger);
         return withLongGrace((settings, shards, bindings, stores) -> {
             LedgerChecker result = LedgerChecker.check(
@@ -519,9 +526,59 @@ public final class MemberMain implements Runnable {
                     shards,
                     new ConsistencyAudit(settings, shards, bindings, stores),
                     Duration.ofSeconds(waitSeconds));
-            print(result, result.toString());
-            return result.passed() ? 0 : EXIT_FAILED;
+            LookupChecker.Result lookups = LookupChecker.check(ledger, entries, 5_000, 600_000);
+            print(new Verification(result, lookups), result + System.lineSeparator() + lookups);
+            return result.passed() && lookups.passed() ? 0 : EXIT_FAILED;
         });
+    }
+
+    private record Verification(LedgerChecker bindings, LookupChecker.Result lookups) {}
+
+    private void requireLedger(Path ledger) {
+        if (!Files.isRegularFile(ledger)) {
+            throw usageError("--ledger " + ledger + " is not a file (must be a ledger written by 'member load')");
+        }
+    }
+
+    @Command(description = "Lists the outages in a ledger, with their failed and slow requests and the arbiter's switches.")
+    int report(
+            @Option(
+                            names = "--ledger",
+                            required = true,
+                            paramLabel = "FILE",
+                            description = "The ledger written by load.")
+                    Path ledger,
+            @Option(
+                            names = "--slow-millis",
+                            paramLabel = "MS",
+                            defaultValue = "200",
+                            description = "The latency from which a request is slow (default: ${DEFAULT-VALUE}).")
+                    int slowMillis,
+            @Option(
+                            names = "--audit-log",
+                            paramLabel = "FILE",
+                            description = "The saved output of 'hactl log -o json' (default: run hactl).")
+                    @Nullable Path auditLog)
+            throws IOException, InterruptedException {
+        requireLedger(ledger);
+        if (slowMillis < 1) {
+            throw usageError("--slow-millis " + slowMillis + " (must be 1 or more)");
+        }
+        OutageReport report = OutageReport.read(ledger, slowMillis);
+        int exitCode = 0;
+        if (auditLog != null) {
+            report = report.withSwitches(ArbiterSwitch.parse(auditLog.toString(), Files.readAllBytes(auditLog)));
+        } else {
+            try {
+                report = report.withSwitches(ArbiterSwitch.fetch(report.startMillis()));
+            } catch (IOException e) {
+                System.err.println("member: the report lacks the arbiter's switches: " + e.getMessage()
+                        + " (install hactl and set HA_MASTERS, or give --audit-log)");
+                exitCode = EXIT_UNREACHABLE;
+            }
+        }
+        print(report, report.toString());
+        return exitCode;
     }
 
     /**

@@ -119,7 +119,7 @@ public final class MemberBench implements Callable<Integer> {
 
     private JsonNode runLoad(MemberFleet fleet, String url, int rate, int reads, int seconds, Path ledger)
             throws IOException {
-        CommandOutput output = fleet.runLoad(url, rate, reads, seconds, ledger.toString(), "-o", "json");
+        CommandOutput output = fleet.runLoad(url, rate, reads, seconds, ledger.toString(), "--lookups", "0", "-o", "json");
         if (output.exitCode() != 0) {
             throw new IOException("member load: " + output.combined());
         }

@@ -67,10 +67,12 @@ public record LedgerChecker(
         Map<String, Integer> bindCounts = new HashMap<>();
         int unknown = 0;
         for (LedgerEntry entry : entries) {
-            unknown += entry.outcome().equals(LedgerEntry.UNKNOWN) ? 1 : 0;
+            unknown += entry.ok() || entry.rejected() ? 0 : 1;
             if (!entry.bind()) {
-                unbound.add(entry.bindingKey());
-            } else if (!entry.outcome().equals(LedgerEntry.REJECTED)) {
+                if (!entry.rejected()) {
+                    unbound.add(entry.bindingKey());
+                }
+            } else if (!entry.rejected()) {
                 bindCounts.merge(entry.bindingKey(), 1, Integer::sum);
             }
         }

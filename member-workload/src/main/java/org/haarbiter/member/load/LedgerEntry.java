@@ -1,23 +1,16 @@
 package org.haarbiter.member.load;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.ObjectReader;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Account;
 
 /**
- * One line of the ledger: a client's request and its response.
+ * A bind or unbind request in the {@link Ledger}, and its result after all retries.
  *
  * @param dueMillis the wall-clock time for which the request was scheduled
  * @param respondedMillis when the last response arrived; the same as {@code dueMillis} if none did
@@ -45,14 +38,17 @@ public record LedgerEntry(
     static final String SENT = "sent";
 
     private static final Set<String> OUTCOMES = Set.of(OK, REJECTED, UNKNOWN, SENT);
-    private static final String EXPECTED_HINT = " (must be written by 'member load')";
-    private static final ObjectMapper JSON = new ObjectMapper();
-    private static final ObjectReader READER = JSON.readerFor(LedgerEntry.class)
-            .withFeatures(
-                    DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES,
-                    DeserializationFeature.FAIL_ON_NULL_CREATOR_PROPERTIES);
 
-    boolean ok() {
+    boolean valid() {
+        return OUTCOMES.contains(outcome) && Account.validationError(platform, account) == null;
+    }
+
+    boolean rejected() {
+        return outcome.equals(REJECTED);
+    }
+
+    /** Whether the service acknowledged the request. */
+    public boolean ok() {
         return outcome.equals(OK);
     }
 
@@ -61,42 +57,14 @@ public record LedgerEntry(
         return member + " " + platform + " " + account;
     }
 
-    String toJson() {
-        try {
-            return JSON.writeValueAsString(this);
-        } catch (IOException e) {
-            throw new IllegalStateException("cannot serialize numbers and strings", e);
-        }
-    }
-
     /**
-     * Reads a ledger.
+     * Reads the last entry of each request in a ledger.
      *
      * @throws SettingsException if the file is empty or has an invalid line, whose number the message gives
      */
     public static List<LedgerEntry> read(Path file) throws IOException {
-        List<LedgerEntry> entries = new ArrayList<>();
-        // Invalid UTF-8 fails as invalid JSON.
-        try (BufferedReader in =
-                new BufferedReader(new InputStreamReader(Files.newInputStream(file), StandardCharsets.UTF_8))) {
-            for (String line = in.readLine(); line != null; line = in.readLine()) {
-                String error = file + ":" + (entries.size() + 1) + ": not a ledger entry" + EXPECTED_HINT;
-                try {
-                    LedgerEntry entry = READER.readValue(line);
-                    if (entry == null
-                            || !OUTCOMES.contains(entry.outcome())
-                            || Account.validationError(entry.platform(), entry.account()) != null) {
-                        throw new SettingsException(error, null);
-                    }
-                    entries.add(entry);
-                } catch (JsonProcessingException e) {
-                    throw new SettingsException(error, e);
-                }
-            }
-        }
-        if (entries.isEmpty()) {
-            throw new SettingsException(file + " is empty" + EXPECTED_HINT, null);
-        }
-        return entries;
+        Map<String, LedgerEntry> entries = new LinkedHashMap<>();
+        Ledger.scan(file, entry -> entries.put(entry.token(), entry), exchange -> {});
+        return List.copyOf(entries.values());
     }
 }

@@ -1,5 +1,6 @@
 package org.haarbiter.member.load;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -7,6 +8,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.net.http.HttpTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -17,7 +19,6 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -27,15 +28,17 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.HdrHistogram.Histogram;
 import org.HdrHistogram.SynchronizedHistogram;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.member.load.BindingPlanner.Write;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates clients that bind accounts, sometimes the same account to two members, and unbind some. The load is
+ * Simulates clients that bind, unbind and look up accounts, as {@link BindingPlanner} chooses them. The load is
  * open-loop: requests are sent on schedule however slow the service is, and latency is measured from their due time. A
  * request with an unknown outcome is retried with the same token. Uses only the service's HTTP API.
  */
@@ -43,15 +46,19 @@ public final class LoadGenerator {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int OK = 200;
     private static final int NOT_FOUND = 404;
-    private static final int CONFLICT = 409;
     private static final int SERVER_ERROR = 500;
     private static final int TOO_MANY_REQUESTS = 429;
     private static final int HISTOGRAM_DIGITS = 3;
-    private static final int PLATFORMS = 20;
     private static final int MAX_IN_FLIGHT = 5_000;
     private static final long INITIAL_BACKOFF_MILLIS = 50;
     private static final long MAX_BACKOFF_MILLIS = 1_000;
     private static final int SETTLE_SECONDS = 30;
+
+    /** One in this many lookups demands the primary. */
+    private static final int PRIMARY_LOOKUP_INTERVAL = 5;
+
+    /** The status of a request that was dropped because too many were in flight. */
+    private static final String NOT_SENT = "not-sent";
 
     /** The time allowed after an outage for the delayed requests to complete. */
     private static final long RECOVERY_MILLIS = 1_000;
@@ -88,6 +95,38 @@ public final class LoadGenerator {
     public record Reads(Latency latency, int failed, int fromCache, int staleReads) {}
 
     /**
+     * Statistics of lookups by account, which are never retried. {@link LookupChecker} checks their results.
+     *
+     * @param failed the lookups that were rejected or got no response
+     * @param sources the number of the other lookups, by the source that served them
+     */
+    public record Lookups(Latency latency, int failed, Map<String, Integer> sources) {
+        @Override
+        public String toString() {
+            return String.format("%s; %,d failed, served from %s", latency, failed, sources);
+        }
+    }
+
+    private static final class LookupRecorder {
+        private final Histogram latency = new Histogram(HISTOGRAM_DIGITS);
+        private final Map<String, Integer> sources = new TreeMap<>();
+        private int failed;
+
+        synchronized void add(Exchange lookup, String source) {
+            if (lookup.failed()) {
+                failed++;
+            } else {
+                latency.recordValue(lookup.latencyMillis());
+                sources.merge(source, 1, Integer::sum);
+            }
+        }
+
+        synchronized Lookups summary() {
+            return new Lookups(Latency.of(latency), failed, new TreeMap<>(sources));
+        }
+    }
+
+    /**
      * The results of a load run.
      *
      * @param unknown requests still unresolved 30 seconds after the last one was due, because the service did not
@@ -97,8 +136,9 @@ public final class LoadGenerator {
      * @param before the latency of the bindings that completed before the longest gap
      * @param during the latency of the bindings that waited in that gap, or were due within a second after it
      * @param after the latency of the remaining bindings
-     * @param violations responses that were older than the required version, or did not find an acknowledged member;
-     *     must be 0
+     * @param primaryLookups the lookups that demanded the primary; not included in {@code lookups}
+     * @param violations responses that were malformed, older than the required version, or did not find an
+     *     acknowledged member; must be 0
      * @param retries the number of binding retries, by response status or connection error
      */
     public record Summary(
@@ -111,6 +151,8 @@ public final class LoadGenerator {
             Latency during,
             Latency after,
             Reads reads,
+            Lookups lookups,
+            Lookups primaryLookups,
             int violations,
             Map<String, Integer> retries) {
         /** The summary in human-readable form. */
@@ -121,6 +163,8 @@ public final class LoadGenerator {
                             + "    before the gap:   %s%n"
                             + "    during it:        %s%n"
                             + "    after it:         %s%n"
+                            + "    lookups:          %s%n"
+                            + "    primary lookups:  %s%n"
                             + "    reads:            %s%n"
                             + "    %,d reads, %.1f %% of them from a cache, %,d failed, %,d older than the client's own last write,"
                             + " %,d older than the required version%n" + "    retries: %s",
@@ -132,6 +176,8 @@ public final class LoadGenerator {
                     before,
                     during,
                     after,
+                    lookups,
+                    primaryLookups,
                     reads.latency(),
                     reads.latency().count(),
                     100.0 * reads.fromCache() / Math.max(1, reads.latency().count()),
@@ -142,14 +188,20 @@ public final class LoadGenerator {
         }
     }
 
-    private record Call(long dueNanos, boolean bind, long member, String platform, String account, String token) {}
+    /**
+     * An HTTP response.
+     *
+     * @param code the status code; 0 if there was no response
+     */
+    private record Response(Exchange exchange, int code, long version, String source) {}
 
     /** The service's URL; it ends with a slash. */
     private final String service;
 
-    private final String caller;
+    private final @Nullable String bearerToken;
     private final int rate;
     private final int readsPerBinding;
+    private final int lookupsPerBinding;
     private final Duration duration;
     private final HttpClient client = HttpClient.newBuilder()
             .connectTimeout(Duration.ofSeconds(2))
@@ -161,7 +213,10 @@ public final class LoadGenerator {
             new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("retry"));
     private final Semaphore inFlight = new Semaphore(MAX_IN_FLIGHT);
     private final Queue<LedgerEntry> entries = new ConcurrentLinkedQueue<>();
-    private final Queue<Call> bound = new ConcurrentLinkedQueue<>();
+    private final LookupRecorder lookups = new LookupRecorder();
+    private final LookupRecorder primaryLookups = new LookupRecorder();
+    private final long originMillis = System.currentTimeMillis();
+    private final long originNanos = System.nanoTime();
 
     /** The highest acknowledged version of each member. */
     private final Map<Long, Long> ackedVersions = new ConcurrentHashMap<>();
@@ -183,15 +238,17 @@ public final class LoadGenerator {
     /**
      * Creates a load generator for the service at this address.
      *
-     * @param caller the client name for the service's rate limits
+     * @param bearerToken the caller's token; null to send none
      * @param rate bindings per second
      * @param readsPerBinding the members read for each binding
+     * @param lookupsPerBinding the accounts looked up for each binding
      */
-    public LoadGenerator(URI service, String caller, int rate, int readsPerBinding, Duration duration) {
-        this.caller = caller;
+    public LoadGenerator(URI service, @Nullable String bearerToken, int rate, int readsPerBinding, int lookupsPerBinding, Duration duration) {
+        this.bearerToken = bearerToken;
         this.service = service.toString().replaceFirst("/*$", "/");
         this.rate = rate;
         this.readsPerBinding = readsPerBinding;
+        this.lookupsPerBinding = lookupsPerBinding;
         this.duration = duration;
     }
 
@@ -205,7 +262,7 @@ public final class LoadGenerator {
         List<Long> members = createMembers(runId, Math.max(20, rate * (int) duration.toSeconds() / 10));
         try (BufferedWriter out = Files.newBufferedWriter(ledger)) {
             this.ledger = out;
-            sendAll(runId, members);
+            sendAll(new BindingPlanner(runId, members, new Random()));
         }
         IOException problem = writeFailure;
         if (problem != null) {
@@ -214,52 +271,40 @@ public final class LoadGenerator {
         return summary(List.copyOf(entries));
     }
 
-    private void sendAll(String runId, List<Long> members) throws InterruptedException {
-        Random random = new Random();
+    private void sendAll(BindingPlanner planner) throws InterruptedException {
         long start = System.nanoTime();
         long count = rate * duration.toMillis() / 1_000;
-        Call last = null;
         for (long i = 0; i < count; i++) {
             long dueNanos = start + i * 1_000_000_000L / rate;
             while (System.nanoTime() < dueNanos) {
                 LockSupport.parkNanos(dueNanos - System.nanoTime());
             }
-            long member = members.get(random.nextInt(members.size()));
-            String token = runId + "-" + i;
-            Call toUnbind = i % 10 == 9 ? bound.poll() : null;
-            Call call = toUnbind != null
-                    ? new Call(
-                            dueNanos,
-                            false,
-                            toUnbind.member(),
-                            toUnbind.platform(),
-                            toUnbind.account(),
-                            toUnbind.token())
-                    : i % 10 == 8 && last != null
-                            ? new Call(dueNanos, true, member, last.platform(), last.account(), token)
-                            : new Call(dueNanos, true, member, "p" + random.nextInt(PLATFORMS), "a-" + token, token);
-            last = call;
-            if (!inFlight.tryAcquire()) {
-                retries.merge("not sent: " + MAX_IN_FLIGHT + " requests already in flight", 1, Integer::sum);
-                continue;
-            }
-            if (!call.bind()) {
-                // If the load generator is killed, the checker must know that this account may have been unbound.
-                long now = System.currentTimeMillis();
-                write(entry(call, now, now, LedgerEntry.SENT, 0));
-            }
-            send(call, INITIAL_BACKOFF_MILLIS);
+            long dueMillis = toMillis(dueNanos);
+            startWrite(planner, dueMillis);
             for (int read = 0; read < readsPerBinding; read++) {
-                read(dueNanos, members.get(random.nextInt(members.size())), read % 2 == 0);
+                read(dueMillis, planner.memberToRead(), read % 2 == 0);
+            }
+            for (int lookup = 0; lookup < lookupsPerBinding; lookup++) {
+                boolean primary = (i * lookupsPerBinding + lookup) % PRIMARY_LOOKUP_INTERVAL == 0;
+                lookUp(dueMillis, planner.accountToLookUp(), primary);
             }
         }
-        lastSentMillis = System.currentTimeMillis();
+        lastSentMillis = nowMillis();
         deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(SETTLE_SECONDS);
         inFlight.acquire(MAX_IN_FLIGHT);
         retryScheduler.shutdownNow();
     }
 
-    private static LedgerEntry entry(Call call, long dueMillis, long respondedMillis, String outcome, long version) {
+    /** Ledger times follow the monotonic clock, so that a step of the wall clock cannot reorder requests. */
+    private long toMillis(long nanos) {
+        return originMillis + TimeUnit.NANOSECONDS.toMillis(nanos - originNanos);
+    }
+
+    private long nowMillis() {
+        return toMillis(System.nanoTime());
+    }
+
+    private static LedgerEntry entry(Write call, long dueMillis, long respondedMillis, String outcome, long version) {
         return new LedgerEntry(
                 dueMillis,
                 respondedMillis,
@@ -267,18 +312,18 @@ public final class LoadGenerator {
                 call.member(),
                 call.platform(),
                 call.account(),
-                call.token(),
+                call.key(),
                 outcome,
                 version);
     }
 
-    private synchronized void write(LedgerEntry entry) {
+    private synchronized void append(Record line) {
         BufferedWriter out = ledger;
         if (out == null) {
             return;
         }
         try {
-            out.write(entry.toJson());
+            out.write(JSON.writeValueAsString(line));
             out.newLine();
             out.flush();
         } catch (IOException e) {
@@ -322,6 +367,8 @@ public final class LoadGenerator {
                 latency(ledgerEntries, entry -> entry.respondedMillis() > gapStart && entry.dueMillis() <= recoveredAt),
                 latency(ledgerEntries, entry -> entry.dueMillis() > recoveredAt),
                 new Reads(Latency.of(reads), failedReads.get(), fromCache.get(), staleReads.get()),
+                lookups.summary(),
+                primaryLookups.summary(),
                 violations.get(),
                 new TreeMap<>(retries));
     }
@@ -368,9 +415,9 @@ public final class LoadGenerator {
     }
 
     private HttpRequest.Builder request(String path) {
-        return HttpRequest.newBuilder(URI.create(service + path))
-                .timeout(Duration.ofSeconds(10))
-                .header("Caller", caller);
+        HttpRequest.Builder request =
+                HttpRequest.newBuilder(URI.create(service + path)).timeout(Duration.ofSeconds(10));
+        return bearerToken == null ? request : request.header("Authorization", "Bearer " + bearerToken);
     }
 
     private HttpRequest.Builder request(String path, String token) {
@@ -382,105 +429,138 @@ public final class LoadGenerator {
      *
      * @param requireMinVersion true to require at least the last acknowledged version
      */
-    private void read(long dueNanos, long member, boolean requireMinVersion) {
+    private void read(long dueMillis, long member, boolean requireMinVersion) {
+        long minVersion = ackedVersions.getOrDefault(member, 0L);
+        HttpRequest.Builder request = request("members/" + member);
+        if (requireMinVersion && minVersion > 0) {
+            request.header("Min-Version", Long.toString(minVersion));
+        }
+        sendOnce(request, unsent(Exchange.Kind.READ, dueMillis, "", member), response -> {
+            if (response.code() == OK) {
+                reads.recordValue(response.exchange().latencyMillis());
+                fromCache.addAndGet(response.source().equals("cache") ? 1 : 0);
+                if (response.version() < minVersion) {
+                    (requireMinVersion ? violations : staleReads).incrementAndGet();
+                }
+            } else {
+                (response.code() == NOT_FOUND ? violations : failedReads).incrementAndGet();
+            }
+        });
+    }
+
+    private void lookUp(long dueMillis, String account, boolean primary) {
+        HttpRequest.Builder request = request("accounts/" + account);
+        if (primary) {
+            request.header("Max-Staleness-Millis", "0");
+        }
+        sendOnce(
+                request,
+                unsent(primary ? Exchange.Kind.PRIMARY_LOOKUP : Exchange.Kind.LOOKUP, dueMillis, account, 0),
+                response -> (primary ? primaryLookups : lookups).add(response.exchange(), response.source()));
+    }
+
+    private void sendOnce(HttpRequest.Builder request, Exchange unsent, Consumer<Response> handler) {
         if (!inFlight.tryAcquire()) {
-            // Too many requests are in flight.
-            failedReads.incrementAndGet();
+            append(unsent);
+            handler.accept(new Response(unsent, 0, 0, ""));
             return;
         }
-        long minVersion = ackedVersions.getOrDefault(member, 0L);
-        HttpRequest.Builder httpRequest = request("members/" + member);
-        if (requireMinVersion && minVersion > 0) {
-            httpRequest.header("Min-Version", Long.toString(minVersion));
+        send(request, unsent, handler.andThen(response -> inFlight.release()));
+    }
+
+    private void startWrite(BindingPlanner planner, long dueMillis) {
+        Write write = planner.nextWrite();
+        if (!inFlight.tryAcquire()) {
+            retries.merge(NOT_SENT, 1, Integer::sum);
+            append(unsent(write, dueMillis));
+            return;
         }
-        var unused = client.sendAsync(httpRequest.build(), HttpResponse.BodyHandlers.ofString())
-                .handle((response, failure) -> {
-                    if (response != null && response.statusCode() == OK) {
-                        reads.recordValue(TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - dueNanos));
-                        boolean cacheHit = response.headers()
-                                .firstValue("Source")
-                                .filter("cache"::equals)
-                                .isPresent();
-                        fromCache.addAndGet(cacheHit ? 1 : 0);
-                        if (version(response.body()) < minVersion) {
-                            (requireMinVersion ? violations : staleReads).incrementAndGet();
-                        }
-                    } else if (response != null && response.statusCode() == NOT_FOUND) {
-                        violations.incrementAndGet();
-                    } else {
-                        failedReads.incrementAndGet();
-                    }
-                    inFlight.release();
-                    return failure == null;
+        // If the load generator is killed, the checkers must know that this request may have been applied.
+        append(entry(write, dueMillis, dueMillis, LedgerEntry.SENT, 0));
+        sendWithRetries(write, dueMillis, INITIAL_BACKOFF_MILLIS, response -> {
+            String outcome = response.exchange().failed() ? LedgerEntry.UNKNOWN : LedgerEntry.REJECTED;
+            if (response.code() == OK) {
+                outcome = LedgerEntry.OK;
+                ackedVersions.merge(write.member(), response.version(), Math::max);
+                planner.onAcknowledged(write);
+            } else if (response.code() == NOT_FOUND) {
+                // Every member's creation was acknowledged.
+                violations.incrementAndGet();
+            }
+            LedgerEntry entry =
+                    entry(write, dueMillis, response.exchange().respondedMillis(), outcome, response.version());
+            entries.add(entry);
+            append(entry);
+            inFlight.release();
+        });
+    }
+
+    /** Passes the first definite response to the handler, or the last failure once the deadline has passed. */
+    private void sendWithRetries(Write write, long dueMillis, long backoffMillis, Consumer<Response> handler) {
+        HttpRequest.Builder request = request(
+                        "members/" + write.member() + "/accounts/" + write.accountPath(), write.key())
+                .method(write.bind() ? "PUT" : "DELETE", HttpRequest.BodyPublishers.noBody());
+        send(request, unsent(write, dueMillis), response -> {
+            if (!response.exchange().failed() || System.nanoTime() > deadlineNanos) {
+                handler.accept(response);
+                return;
+            }
+            retries.merge(response.exchange().status(), 1, Integer::sum);
+            // Back off exponentially, to spare a service that is catching up after a failover.
+            var unused = retryScheduler.schedule(
+                    () -> sendWithRetries(write, nowMillis(), Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS), handler),
+                    backoffMillis,
+                    TimeUnit.MILLISECONDS);
+        });
+    }
+
+    private static Exchange unsent(Write write, long dueMillis) {
+        Exchange.Kind kind = write.bind() ? Exchange.Kind.BIND : Exchange.Kind.UNBIND;
+        return unsent(kind, dueMillis, write.accountPath(), write.member());
+    }
+
+    private static Exchange unsent(Exchange.Kind kind, long dueMillis, String account, long member) {
+        return new Exchange(kind, dueMillis, dueMillis, NOT_SENT, account, member, 0, false);
+    }
+
+    /** Sends a request, records the exchange in the ledger, and calls the handler exactly once. */
+    private void send(HttpRequest.Builder request, Exchange unsent, Consumer<Response> handler) {
+        var unused = client.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString())
+                .whenComplete((reply, failure) -> {
+                    Response response = reply == null ? failure(unsent, cause(failure)) : parse(unsent, reply);
+                    append(response.exchange());
+                    handler.accept(response);
                 });
     }
 
-    private static long version(String body) {
+    private Response parse(Exchange unsent, HttpResponse<String> reply) {
         try {
-            return JSON.readTree(body).path("version").asLong();
-        } catch (IOException e) {
-            // Throwing would leave the request in flight forever. The lowest version fails the checks instead.
-            return -1;
+            JsonNode body = reply.statusCode() == OK ? JSON.readTree(reply.body()) : JSON.missingNode();
+            return new Response(
+                    unsent.completed(
+                            nowMillis(),
+                            Integer.toString(reply.statusCode()),
+                            body.path("member").asLong(unsent.member()),
+                            reply.headers().firstValueAsLong("Staleness-Millis").orElse(0),
+                            reply.headers().allValues("Degraded").contains("true")),
+                    reply.statusCode(),
+                    body.path("version").asLong(),
+                    reply.headers().firstValue("Source").orElse("unknown"));
+        } catch (IOException | NumberFormatException e) {
+            violations.incrementAndGet();
+            return failure(unsent, "invalid-response");
         }
     }
 
-    /**
-     * Sends a request.
-     *
-     * @param pauseMillis the delay before a retry
-     */
-    private void send(Call call, long pauseMillis) {
-        HttpRequest.Builder request = request(
-                "members/" + call.member() + "/accounts/" + call.platform() + "/" + call.account(),
-                // An unbind needs its own key, because the bind has consumed the original.
-                call.token() + (call.bind() ? "" : "-off"));
-        HttpRequest httpRequest =
-                (call.bind() ? request.PUT(HttpRequest.BodyPublishers.noBody()) : request.DELETE()).build();
-        CompletableFuture<HttpResponse<String>> reply =
-                client.sendAsync(httpRequest, HttpResponse.BodyHandlers.ofString());
-        var unused = reply.handle((response, failure) -> {
-            int status = response == null ? 0 : response.statusCode();
-            if (failure != null && !(failure instanceof CompletionException) && !(failure instanceof IOException)) {
-                complete(call, LedgerEntry.UNKNOWN, 0);
-            } else if (status == OK) {
-                long version = version(response.body());
-                ackedVersions.merge(call.member(), version, Math::max);
-                complete(call, LedgerEntry.OK, version);
-            } else if (status == CONFLICT || status == NOT_FOUND) {
-                if (status == NOT_FOUND) {
-                    // Every member's creation was acknowledged.
-                    violations.incrementAndGet();
-                }
-                complete(call, LedgerEntry.REJECTED, 0);
-            } else if (System.nanoTime() > deadlineNanos) {
-                complete(call, LedgerEntry.UNKNOWN, 0);
-            } else {
-                // The request failed or its outcome is unknown; the same token makes the retry idempotent.
-                retries.merge(response == null ? cause(failure) : Integer.toString(status), 1, Integer::sum);
-                // Back off exponentially, to spare a service that is catching up after a failover.
-                long nextPauseMillis = Math.min(2 * pauseMillis, MAX_BACKOFF_MILLIS);
-                var unusedRetry =
-                        retryScheduler.schedule(() -> send(call, nextPauseMillis), pauseMillis, TimeUnit.MILLISECONDS);
-            }
-            return status;
-        });
+    private Response failure(Exchange unsent, String status) {
+        return new Response(unsent.completed(nowMillis(), status, unsent.member(), 0, false), 0, 0, "");
     }
 
     private static String cause(Throwable failure) {
         Throwable cause =
                 failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
-        return cause.getClass().getSimpleName();
-    }
-
-    private void complete(Call call, String outcome, long version) {
-        long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - call.dueNanos());
-        long now = System.currentTimeMillis();
-        LedgerEntry entry = entry(call, now - elapsedMillis, now, outcome, version);
-        entries.add(entry);
-        write(entry);
-        if (call.bind() && outcome.equals(LedgerEntry.OK)) {
-            bound.add(call);
-        }
-        inFlight.release();
+        return cause instanceof HttpTimeoutException
+                ? "timeout"
+                : cause.getClass().getSimpleName();
     }
 }

@@ -3,6 +3,7 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -361,15 +362,37 @@ public final class MemberFleet implements AutoCloseable {
         if (output.exitCode() != 0) {
             throw new IOException("member schema: " + output.combined());
         }
-        Path log = workDir.resolve("member-" + shards + ".log");
+        return serve("member-" + shards, file, listen);
+    }
+
+    private ChildProcess serve(String name, Path file, String listen) throws IOException {
+        Path log = workDir.resolve(name + ".log");
         ChildProcess process = new ChildProcess(
-                "member-" + shards,
+                name,
                 cluster.topology().clientHost(),
                 List.of("env", JAVA_OPTIONS, Checkout.launcher("member"), "--config", file.toString(), "serve"),
                 log);
         process.start();
         awaitLine(log, "member: http://" + listen);
         return process;
+    }
+
+    /** Appends top-level keys to the service's settings, and restarts the service. */
+    public void reconfigure(String yaml) throws IOException {
+        Files.writeString(settings(), yaml, StandardOpenOption.APPEND);
+        service().terminate();
+        service().awaitExit(TIMEOUT);
+        Path log = workDir.resolve("member.log");
+        Files.move(log, workDir.resolve("member-" + service().pid() + ".log"));
+        service().start();
+        awaitLine(log, "member: " + url());
+    }
+
+    /** Starts another instance with the service's current settings on this port; the caller must close it. */
+    public ChildProcess startInstance(int port) throws IOException {
+        String listen = "127.0.0.1:" + port;
+        String text = Files.readString(settings()).replace(SERVICE_ADDRESS, listen);
+        return serve("member-" + port, Files.writeString(workDir.resolve("member-" + port + ".yaml"), text), listen);
     }
 
     /** The service's process. */
@@ -456,21 +479,29 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     /**
-     * Waits until the load generator has written the given number of lines to its new ledger. A fault injected after a
+     * Waits until the load generator has this many bind or unbind results in its new ledger. A fault injected after a
      * fixed delay could precede the first request, because the load generator needs ten seconds to start on an
      * overloaded host.
      */
-    public static void awaitLedger(String ledger, int lines, Future<?> load) throws IOException {
+    public static void awaitLedger(String ledger, int results, Future<?> load) throws IOException {
         Path file = Path.of(ledger);
         while (true) {
             boolean finished = load.isDone();
-            if (Files.exists(file) && Files.readAllLines(file).size() >= lines) {
+            if (Files.exists(file) && countResults(file) >= results) {
                 return;
             }
             if (finished) {
-                throw new IOException("the load generator exited before its ledger had " + lines + " lines: " + ledger);
+                throw new IOException("the load generator exited before its ledger had " + results + " results: " + ledger);
             }
             LockSupport.parkNanos(100_000_000);
+        }
+    }
+
+    /** Matches text, because the last line may be incomplete. */
+    private static long countResults(Path ledger) throws IOException {
+        try (Stream<String> lines = Files.lines(ledger)) {
+            return lines.filter(line -> line.contains("\"outcome\":") && !line.contains("\"sent\""))
+                    .count();
         }
     }
 
