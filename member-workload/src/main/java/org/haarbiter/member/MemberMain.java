@@ -23,6 +23,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.BuildVersion;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.OwnerOnlyFile;
@@ -44,6 +45,7 @@ import org.haarbiter.member.jobs.AuditScheduler;
 import org.haarbiter.member.jobs.ConsistencyAudit;
 import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
 import org.haarbiter.member.jobs.ConsistencyAudit.StaleMember;
+import org.haarbiter.member.jobs.ConsumerService;
 import org.haarbiter.member.jobs.CorruptionInjector;
 import org.haarbiter.member.jobs.OutboxRelay;
 import org.haarbiter.member.load.ArbiterSwitch;
@@ -54,8 +56,7 @@ import org.haarbiter.member.load.LookupChecker;
 import org.haarbiter.member.load.OutageReport;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
-import org.haarbiter.member.stream.RocketMqTopic;
-import org.haarbiter.member.stream.StreamConsumer;
+import org.haarbiter.member.stream.RocketMqTopics;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -122,6 +123,18 @@ public final class MemberMain implements Runnable {
                     .findFirst()
                     .orElseThrow(() -> new CommandLine.TypeConversionException(
                             "'" + value + "' (must be duplicate-binding, missing-owner, orphaned-owner or stale)"));
+        }
+    }
+
+    /** Parses an address. */
+    static final class AddressConverter implements CommandLine.ITypeConverter<HostPort> {
+        @Override
+        public HostPort convert(String value) {
+            try {
+                return HostPort.parse(value);
+            } catch (IllegalArgumentException e) {
+                throw new CommandLine.TypeConversionException(e.getMessage());
+            }
         }
     }
 
@@ -259,9 +272,8 @@ public final class MemberMain implements Runnable {
             throw usageError("--audit-interval " + auditSeconds + " (must be 1 or more)");
         }
         return withStores(0, (settings, shards, bindings, stores) -> {
-            try (RocketMqTopic stream =
-                            settings.stores().stream() == null ? null : new RocketMqTopic(settings.stores().stream());
-                    OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, stream);
+            try (RocketMqTopics streams = new RocketMqTopics(settings);
+                    OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, streams.all());
                     MemberServer server = new MemberServer(settings, shards, bindings, stores, relay);
                     AuditScheduler auditScheduler = new AuditScheduler(
                             shards,
@@ -303,64 +315,46 @@ public final class MemberMain implements Runnable {
                             names = "--from-beginning",
                             description = "Fill an empty store from the oldest message that the brokers retain. Without"
                                     + " shards, earlier data must be loaded separately.")
-                    boolean fromBeginning)
+                    boolean fromBeginning,
+            @Option(
+                            names = "--listen",
+                            paramLabel = "HOST:PORT",
+                            converter = AddressConverter.class,
+                            description = "Serve /metrics at this address (default: no metrics).")
+                    @Nullable
+                    HostPort listen)
             throws DerivedStoreException, IOException, InterruptedException {
         if (streamMode == StreamMode.local) {
             throw usageError(
                     "--stream local (consume reads a broker's stream; 'member serve --stream local' needs no consumer)");
         }
         MemberSettings settings = settings();
-        MemberSettings.Stream streamSettings = settings.stores().stream();
-        if (streamSettings == null) {
+        if (settings.stores().streams().isEmpty()) {
             throw new SettingsException(config + ": stream: missing (required by 'member consume')", null);
         }
         List<String> selected = only == null ? List.of() : only;
         try (DerivedStores stores = new DerivedStores(settings);
                 ShardStore shards = new ShardStore(settings, COMMAND_GRACE_MILLIS);
-                RocketMqTopic stream = new RocketMqTopic(streamSettings)) {
+                RocketMqTopics streams = new RocketMqTopics(settings);
+                ConsumerService consumers = new ConsumerService(settings, shards, streams.all())) {
             for (String name : selected) {
                 if (!stores.all().containsKey(name)) {
                     throw usageError("--only " + name + " (must be one of "
                             + String.join(", ", stores.all().keySet()) + ")");
                 }
             }
-            List<StreamConsumer> consumers = new ArrayList<>();
-            StreamConsumer.GapHandler gapHandler = (storeName, firstRun) -> {
-                boolean needsBackfill =
-                        !firstRun || !fromBeginning || !settings.groups().isEmpty();
-                if (needsBackfill) {
-                    backfill(settings, shards, storeName, firstRun);
-                }
-                return needsBackfill;
-            };
+            if (listen != null) {
+                consumers.serveMetrics(listen);
+            }
             stores.all().forEach((name, store) -> {
                 if (selected.isEmpty() || selected.contains(name)) {
-                    consumers.add(StreamConsumer.start(name, stream, store, gapHandler, StreamConsumer.PAUSE));
+                    consumers.consume(name, store, fromBeginning);
                 }
             });
             System.out.println("member: consuming for "
                     + String.join(", ", selected.isEmpty() ? stores.all().keySet() : selected));
             awaitShutdown();
-            consumers.forEach(StreamConsumer::close);
             return 0;
-        }
-    }
-
-    /** Queues every member in the shards' outboxes, so that the service sends them to the store again. */
-    private static void backfill(MemberSettings settings, ShardStore shards, String store, boolean firstRun)
-            throws DerivedStoreException {
-        if (settings.groups().isEmpty()) {
-            throw new DerivedStoreException(
-                    firstRun
-                            ? "the brokers no longer retain the first messages: load their data separately, then run consume --from-beginning"
-                            : "restore this search cluster from a recent snapshot of another one, including the checkpoint index");
-        }
-        try {
-            for (Shard shard : settings.shards().shards()) {
-                shards.outbox().requeueAll(shard, store);
-            }
-        } catch (ShardException e) {
-            throw new DerivedStoreException("cannot queue a backfill in the shards: " + e.getMessage(), e);
         }
     }
 
@@ -370,10 +364,8 @@ public final class MemberMain implements Runnable {
         return withLongGrace((settings, shards, bindings, stores) -> {
             List<Shard> allShards = settings.shards().shards();
             forEachShard(allShards, shards::check);
-            if (settings.stores().stream() != null) {
-                try (RocketMqTopic stream = new RocketMqTopic(settings.stores().stream())) {
-                    stream.create();
-                }
+            try (RocketMqTopics streams = new RocketMqTopics(settings)) {
+                streams.create();
             }
             for (DerivedStore store : stores.all().values()) {
                 if (store instanceof SearchCluster cluster && settings.stores().search() != null) {

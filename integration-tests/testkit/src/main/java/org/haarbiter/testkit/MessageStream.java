@@ -18,6 +18,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.derived.SearchCluster;
 import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.member.stream.Backfill;
 import org.haarbiter.member.stream.StreamConsumer;
 import org.haarbiter.member.stream.Topic;
 import org.jspecify.annotations.Nullable;
@@ -114,11 +115,11 @@ public final class MessageStream implements Topic, AutoCloseable {
                 cluster.nodes().stream().map(ElasticsearchNode::http).toList(), null, null);
         try {
             // The consumer's threads inherit the network namespace of the thread that starts them.
-            consumers.add(host.call(() -> StreamConsumer.start(
+            consumers.addAll(host.call(() -> StreamConsumer.start(
                     cluster.name(),
-                    this,
+                    Map.of(MemberSettings.STREAM, this),
                     new SearchCluster(ElasticsearchCluster.STREAM_ALIAS, nodes),
-                    (store, start) -> false,
+                    Backfill.none(true),
                     POLL_INTERVAL)));
         } catch (Exception e) {
             throw new IOException("cannot start the consumer of " + cluster.name() + ": " + e, e);

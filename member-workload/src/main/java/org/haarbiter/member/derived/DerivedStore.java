@@ -26,6 +26,17 @@ public interface DerivedStore extends ChangeSink, AutoCloseable {
     /** Saves the store's progress, unless another writer has saved a later position. */
     void checkpoint(Map<String, Progress> partitions) throws DerivedStoreException;
 
+    /** Applies documents from a stream, which may be days old. */
+    default void replay(Collection<MemberDocument> members) throws DerivedStoreException {
+        put(members);
+    }
+
+    /** Deletes a partition's checkpoint, so that a lower position can be saved. */
+    void deleteCheckpoint(String partition) throws DerivedStoreException;
+
+    /** The partitions whose checkpoints the arbiter reads from this store. */
+    Collection<String> monitoredPartitions() throws DerivedStoreException;
+
     @Override
     void close();
 }

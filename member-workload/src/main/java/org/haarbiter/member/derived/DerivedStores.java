@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 public final class DerivedStores implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DerivedStores.class);
 
-    private final Map<String, DerivedStore> byName = new TreeMap<>();
+    private final Map<String, WatermarkStore> byName = new TreeMap<>();
     private final Map<String, RedisCache> caches = new TreeMap<>();
     private final @Nullable RedisCache localCache;
 
@@ -34,7 +34,7 @@ public final class DerivedStores implements AutoCloseable {
     }
 
     /** All stores by display name. */
-    public Map<String, DerivedStore> all() {
+    public Map<String, WatermarkStore> all() {
         return Collections.unmodifiableMap(byName);
     }
 

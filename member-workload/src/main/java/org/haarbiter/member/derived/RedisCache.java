@@ -5,15 +5,17 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.ConnectionPoolConfig;
-import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.RedisSentinelClient;
@@ -24,7 +26,7 @@ import redis.clients.jedis.exceptions.JedisException;
  * One site's Redis cache, accessed through its current primary. All writes use a script that rejects versions older
  * than the stored one, so concurrent, late and repeated writes are harmless. Thread-safe.
  */
-public final class RedisCache implements DerivedStore {
+public final class RedisCache implements WatermarkStore {
     private static final String PUT_SCRIPT = """
             local have = tonumber(redis.call('HGET', KEYS[1], 'v') or -1)
             if tonumber(ARGV[1]) < have then return 0 end
@@ -32,7 +34,47 @@ public final class RedisCache implements DerivedStore {
             redis.call('PEXPIRE', KEYS[1], ARGV[3])
             return 1""";
 
-    private static final String TTL_MILLIS = Long.toString(TimeUnit.HOURS.toMillis(1));
+    /** Neither creates an entry nor extends its life: the watermark may have passed a newer version long ago. */
+    private static final String REPLAY_SCRIPT = """
+            local have = tonumber(redis.call('HGET', KEYS[1], 'v'))
+            if not have or tonumber(ARGV[1]) < have then return 0 end
+            redis.call('HSET', KEYS[1], 'v', ARGV[1], 'd', ARGV[2])
+            return 1""";
+
+    private static final String NOW = """
+            local time = redis.call('TIME')
+            local now = time[1] .. string.format('%03d', time[2] / 1000)
+            """;
+
+    private static final String WATERMARK_SCRIPT = NOW + """
+            local scan = redis.call('HMGET', KEYS[1], 'generation', 'cursor', 'synced', 'written')
+            return {scan[1] or '', scan[2] or '', scan[3] or '0', scan[4] or '0', now}""";
+
+    /**
+     * Replaces outdated entries with tombstones, which reject a late fill for a minute, and advances the watermark.
+     * Each call changes the generation, so the next one fails if a failover or a restore has undone it.
+     */
+    private static final String ADVANCE_SCRIPT = NOW + """
+            if (redis.call('HGET', KEYS[1], 'generation') or '') ~= ARGV[1] then return false end
+            for i = 3, #KEYS do
+              if tonumber(redis.call('HGET', KEYS[i], 'v') or -1) < tonumber(ARGV[i + 3]) then
+                redis.call('HSET', KEYS[i], 'v', ARGV[i + 3])
+                redis.call('HDEL', KEYS[i], 'd')
+                redis.call('PEXPIRE', KEYS[i], 60000)
+              end
+            end
+            redis.call('HSET', KEYS[1], 'generation', ARGV[2], 'cursor', ARGV[3], 'synced', ARGV[4], 'written', now)
+            redis.call('SET', KEYS[2], ARGV[4])
+            redis.call('PEXPIREAT', KEYS[2], ARGV[5])
+            return now""";
+
+    /** How long a member stays cached after it was read from its primary. */
+    public static final Duration TTL = Duration.ofHours(1);
+
+    /** A watermark's key expires this long after its time, so its remaining TTL gives its age by Redis's own clock. */
+    private static final long WATERMARK_TTL_MILLIS = TimeUnit.DAYS.toMillis(1);
+
+    private static final String TTL_MILLIS = Long.toString(TTL.toMillis());
     private static final int RESPONSE_TIMEOUT_MILLIS = 100;
     private static final int MAX_CONNECTIONS = 16;
 
@@ -65,16 +107,9 @@ public final class RedisCache implements DerivedStore {
                     .sentinels(settings.sentinels().stream()
                             .map(sentinel -> new HostAndPort(sentinel.host(), sentinel.port()))
                             .collect(Collectors.toSet()))
-                    .sentinelClientConfig(DefaultJedisClientConfig.builder()
-                            .autoNegotiateProtocol(false)
-                            .timeoutMillis(3 * RESPONSE_TIMEOUT_MILLIS)
-                            .build())
-                    .clientConfig(DefaultJedisClientConfig.builder()
-                            .autoNegotiateProtocol(false)
-                            .user(settings.credentials().user())
-                            .password(settings.credentials().password())
-                            .timeoutMillis(RESPONSE_TIMEOUT_MILLIS)
-                            .build())
+                    .sentinelClientConfig(
+                            RedisClientConfigs.of(settings.sentinelSecurity(), 3 * RESPONSE_TIMEOUT_MILLIS))
+                    .clientConfig(RedisClientConfigs.of(settings.security(), RESPONSE_TIMEOUT_MILLIS))
                     .poolConfig(pool)
                     .build();
             client = current;
@@ -114,7 +149,7 @@ public final class RedisCache implements DerivedStore {
     }
 
     private static @Nullable MemberDocument toDocument(String member, List<String> fields) {
-        return fields.get(0) == null ? null : new MemberDocument(member, Long.parseLong(fields.get(0)), fields.get(1));
+        return fields.get(1) == null ? null : new MemberDocument(member, Long.parseLong(fields.get(0)), fields.get(1));
     }
 
     @Override
@@ -130,12 +165,21 @@ public final class RedisCache implements DerivedStore {
 
     @Override
     public void put(Collection<MemberDocument> members) throws DerivedStoreException {
+        write(PUT_SCRIPT, members);
+    }
+
+    @Override
+    public void replay(Collection<MemberDocument> members) throws DerivedStoreException {
+        write(REPLAY_SCRIPT, members);
+    }
+
+    private void write(String script, Collection<MemberDocument> members) throws DerivedStoreException {
         Object unused = execute(redis -> {
             try (Pipeline pipeline = redis.pipelined()) {
                 List<Response<Object>> responses = new ArrayList<>();
                 for (MemberDocument document : members) {
                     responses.add(pipeline.eval(
-                            PUT_SCRIPT,
+                            script,
                             List.of(key(document.id())),
                             List.of(Long.toString(document.version()), document.body(), TTL_MILLIS)));
                 }
@@ -200,9 +244,83 @@ public final class RedisCache implements DerivedStore {
         });
     }
 
-    /** The address of the cache's primary. A new primary may be missing the last writes. */
-    public String primary() throws DerivedStoreException {
-        return execute(redis -> String.valueOf(redis.getCurrentMaster()));
+    @Override
+    public void deleteCheckpoint(String partition) throws DerivedStoreException {
+        Object unused = execute(redis -> redis.del(positionKey(partition)));
+    }
+
+    /** None: the arbiter compares Redis servers by their replication offsets. */
+    @Override
+    public Collection<String> monitoredPartitions() {
+        return List.of();
+    }
+
+    /**
+     * A cached member.
+     *
+     * @param stalenessMillis the document has every change committed longer ago; {@link Long#MAX_VALUE} if unknown
+     */
+    public record Cached(MemberDocument document, long stalenessMillis) {}
+
+    /** Reads a member and the age of its shard's watermark from the same server; null on a miss. */
+    public @Nullable Cached get(String member, Shard shard) throws DerivedStoreException {
+        return execute(redis -> {
+                    try (Pipeline pipeline = redis.pipelined()) {
+                        Response<Long> ttl = pipeline.pttl(watermarkKey(shard));
+                        Response<List<String>> fields = pipeline.hmget(key(member), "v", "d");
+                        pipeline.sync();
+                        return Optional.ofNullable(toDocument(member, fields.get()))
+                                .map(document -> new Cached(document, stalenessMillis(ttl.get())));
+                    }
+                })
+                .orElse(null);
+    }
+
+    static String watermarkKey(Shard shard) {
+        return "watermark:" + shard;
+    }
+
+    /** Converts the {@code PTTL} of a watermark's key to its age; unknown if it is missing or in the future. */
+    static long stalenessMillis(long pttl) {
+        return pttl < 0 || pttl > WATERMARK_TTL_MILLIS ? Long.MAX_VALUE : WATERMARK_TTL_MILLIS - pttl;
+    }
+
+    private static String scanKey(Shard shard) {
+        return "scan:" + shard;
+    }
+
+    @Override
+    public Watermark watermark(Shard shard) throws DerivedStoreException {
+        List<?> reply = execute(redis -> (List<?>) redis.eval(WATERMARK_SCRIPT, List.of(scanKey(shard)), List.of()));
+        List<String> fields = reply.stream().map(String::valueOf).toList();
+        return new Watermark(
+                fields.get(0),
+                fields.get(1),
+                Long.parseLong(fields.get(2)),
+                Long.parseLong(fields.get(3)),
+                Long.parseLong(fields.get(4)));
+    }
+
+    @Override
+    public @Nullable Watermark advance(
+            Shard shard, Watermark from, Map<String, Long> versions, String cursor, boolean last)
+            throws DerivedStoreException {
+        String generation = Long.toHexString(ThreadLocalRandom.current().nextLong());
+        long synced = last ? from.readMillis() : from.syncedMillis();
+        List<String> keys = new ArrayList<>(List.of(scanKey(shard), watermarkKey(shard)));
+        List<String> arguments = new ArrayList<>(List.of(
+                from.generation(),
+                generation,
+                cursor,
+                Long.toString(synced),
+                Long.toString(synced + WATERMARK_TTL_MILLIS)));
+        versions.forEach((member, version) -> {
+            keys.add(key(member));
+            arguments.add(version.toString());
+        });
+        return execute(redis -> Optional.ofNullable(redis.eval(ADVANCE_SCRIPT, keys, arguments)))
+                .map(now -> new Watermark(generation, cursor, synced, Long.parseLong(now.toString()), from.readMillis()))
+                .orElse(null);
     }
 
     @Override

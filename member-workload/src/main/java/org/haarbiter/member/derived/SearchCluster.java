@@ -9,12 +9,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Function;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.settings.MemberSettings;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,14 +25,30 @@ import org.slf4j.LoggerFactory;
  * One Elasticsearch or OpenSearch cluster. Documents use external versioning, so the cluster rejects older versions.
  * The stream position is stored where the arbiter's agents read it ({@code docs/how-to/elasticsearch.md}). Thread-safe.
  */
-public final class SearchCluster implements DerivedStore {
+public final class SearchCluster implements WatermarkStore {
     /** The default index from which agents read checkpoints. */
     private static final String CHECKPOINT_INDEX = "ha-checkpoint";
 
     private static final Logger LOG = LoggerFactory.getLogger(SearchCluster.class);
     private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** Without {@code gc_deletes}, a deleted checkpoint would reject a lower position for another minute. */
     private static final String CHECKPOINT_INDEX_BODY = """
-            {"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-all"}, "mappings": {"dynamic": false}}""";
+            {"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-all", "gc_deletes": "0s"},
+             "mappings": {"dynamic": false}}""";
+
+    /** The index of the watermarks. */
+    public static final String WATERMARK_INDEX = "member-sync";
+
+    /** A lost watermark only repeats a scan, so a write need not wait for the disk. */
+    private static final String WATERMARK_INDEX_BODY = """
+            {"settings": {"number_of_shards": 1, "auto_expand_replicas": "0-1", "translog.durability": "async"},
+             "mappings": {"dynamic": false}}""";
+
+    /** How long watermarks use a generation without querying it. An outdated one only invalidates them. */
+    private static final long GENERATION_CACHE_NANOS = 500_000_000;
+
+    private record Generation(String value, long queriedNanos) {}
 
     /** Errors in the document itself. A closed index or a read-only alias returns the same status. */
     private static final Set<String> PARSE_ERRORS = Set.of("document_parsing_exception", "mapper_parsing_exception");
@@ -52,6 +71,7 @@ public final class SearchCluster implements DerivedStore {
     private final List<HostPort> nodes;
     private final JsonHttpClient client;
     private volatile int currentNode;
+    private volatile @Nullable Generation lastGeneration;
     private volatile long backoffUntilNanos = System.nanoTime();
 
     /**
@@ -252,22 +272,110 @@ public final class SearchCluster implements DerivedStore {
         sendBulk(lines);
     }
 
+    @Override
+    public void deleteCheckpoint(String partition) throws DerivedStoreException {
+        ObjectNode action = JSON.createObjectNode();
+        action.putObject("delete").put("_index", CHECKPOINT_INDEX).put("_id", partition);
+        sendBulk(new StringBuilder(action + "\n"));
+    }
+
+    @Override
+    public Collection<String> monitoredPartitions() throws DerivedStoreException {
+        return request("GET", "/" + CHECKPOINT_INDEX + "/_search?size=1000&_source=false", "")
+                .path("hits")
+                .findValuesAsText("_id");
+    }
+
     /**
-     * Creates the member and checkpoint indices if they are missing.
+     * Identifies the contents of the index; empty if it does not exist. Creating an index gives it a new UUID, and
+     * restoring a snapshot over it a new history UUID.
+     */
+    public String generation() throws DerivedStoreException {
+        long now = System.nanoTime();
+        String path = "/" + index + "/_settings/index.uuid,index.history.uuid?ignore_unavailable=true";
+        String value = String.join(",", new TreeSet<>(request("GET", path, "").findValuesAsText("uuid")));
+        lastGeneration = new Generation(value, now);
+        return value;
+    }
+
+    private String recentGeneration() throws DerivedStoreException {
+        Generation last = lastGeneration;
+        return last != null && System.nanoTime() - last.queriedNanos() < GENERATION_CACHE_NANOS
+                ? last.value()
+                : generation();
+    }
+
+    /** The ID of a shard's document in {@link #WATERMARK_INDEX}. */
+    public static String watermarkId(String index, Shard shard) {
+        return index + ":" + shard.group() + ":" + shard.schema();
+    }
+
+    @Override
+    public Watermark watermark(Shard shard) throws DerivedStoreException {
+        long now = System.currentTimeMillis();
+        String generation = recentGeneration();
+        if (generation.isEmpty()) {
+            throw new DerivedStoreException("cluster " + nodes + " has no index " + index + " (run 'member schema')");
+        }
+        String id = watermarkId(index, shard);
+        JsonNode stored;
+        try {
+            stored = multiGet(WATERMARK_INDEX, List.of(id), "", doc -> doc.path("_source")).get(id);
+        } catch (DerivedStoreException e) {
+            // The index may have been deleted. The caller retries.
+            ensureIndex(WATERMARK_INDEX, WATERMARK_INDEX_BODY);
+            throw e;
+        }
+        return stored == null || !stored.path("generation").asText().equals(generation)
+                ? new Watermark(generation, "", 0, 0, now)
+                : new Watermark(
+                        generation,
+                        stored.path("cursor").asText(),
+                        stored.path("synced_millis").asLong(),
+                        stored.path("written_millis").asLong(),
+                        now);
+    }
+
+    @Override
+    public @Nullable Watermark advance(
+            Shard shard, Watermark from, Map<String, Long> versions, String cursor, boolean last)
+            throws DerivedStoreException {
+        if (!from.generation().equals(recentGeneration())) {
+            return null;
+        }
+        long now = System.currentTimeMillis();
+        long synced = last ? from.readMillis() : from.syncedMillis();
+        ObjectNode document = JSON.createObjectNode()
+                .put("generation", from.generation())
+                .put("cursor", cursor)
+                .put("synced_millis", synced)
+                .put("written_millis", now);
+        JsonNode unused = request(
+                "PUT", "/" + WATERMARK_INDEX + "/_doc/" + watermarkId(index, shard) + "?timeout=2s", document.toString());
+        return new Watermark(from.generation(), cursor, synced, now, from.readMillis());
+    }
+
+    /**
+     * Creates the member, checkpoint and watermark indices if they are missing. Also installs a template, so that a
+     * member index that the cluster creates automatically after a deletion has its mapping and alias.
      *
      * @param alias the clients' write alias; created read-only, so that the arbiter can enable writes on one cluster
      * @param shards the number of index shards, 1 or more
      * @param shardsPerNode the maximum number of shards and replica shards per node; -1 for no limit
      */
     public void create(String alias, int shards, int shardsPerNode) throws DerivedStoreException {
-        ensureIndex(index, """
+        String definition = """
                 {"settings": {"number_of_shards": %d, "auto_expand_replicas": "0-1", "index.gc_deletes": "1d",
                    "index.routing.allocation.total_shards_per_node": %d},
                  "mappings": {"dynamic": "strict", "properties": {
                    "member": {"type": "keyword"},
                    "version": {"type": "long"},
                    "accounts": {"properties": {"platform": {"type": "keyword"}, "account": {"type": "keyword"}}}}},
-                 "aliases": {"%s": {"is_write_index": false}}}""".formatted(shards, shardsPerNode, alias));
+                 "aliases": {"%s": {"is_write_index": false}}}""".formatted(shards, shardsPerNode, alias);
+        ensureIndex(index, definition);
+        JsonNode unused = request("PUT", "/_index_template/member-service-" + index, """
+                {"index_patterns": ["%s"], "priority": 1, "template": %s}""".formatted(index, definition));
+        ensureIndex(WATERMARK_INDEX, WATERMARK_INDEX_BODY);
         ensureIndex(CHECKPOINT_INDEX, CHECKPOINT_INDEX_BODY);
     }
 

@@ -70,19 +70,22 @@ public final class CorruptionInjector {
             case STALE -> {
                 shards.executeUnchecked(
                         settings.shards().ofMember(member),
-                        "UPDATE {}.member SET version=version+1 WHERE member_id=?",
+                        "UPDATE {}.member SET version=version+1, updated_at=updated_at WHERE member_id=?",
                         member);
                 yield "member " + member + " was changed without updating the derived stores";
             }
         };
     }
 
-    /** Creates a member, bypassing the outbox, which would repair stale derived stores. */
+    /** Creates a member, bypassing the outbox and the reconciler, which would repair stale derived stores. */
     private long createMember(List<Account> accounts) throws ShardException {
         long member = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
         Shard shard = settings.shards().ofMember(member);
         shards.executeUnchecked(
-                shard, "INSERT INTO {}.member (member_id, version, token) VALUES (?, 1, ?)", member, token(member));
+                shard,
+                "INSERT INTO {}.member (member_id, version, token, updated_at) VALUES (?, 1, ?, NOW() - INTERVAL 1 DAY)",
+                member,
+                token(member));
         for (Account account : accounts) {
             shards.executeUnchecked(
                     shard,

@@ -1,7 +1,6 @@
 package org.haarbiter.member.jobs;
 
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -13,23 +12,20 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.ObjLongConsumer;
 import java.util.stream.Collectors;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.ChangeSink;
-import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
-import org.haarbiter.member.derived.RedisCache;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.BindingRow;
-import org.haarbiter.member.store.MemberVersion;
+import org.haarbiter.member.store.OutboxStore.Backlog;
 import org.haarbiter.member.store.ShardStore;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -50,19 +46,11 @@ public final class OutboxRelay implements AutoCloseable {
      * The age at which the sweep handles leftover work: the fill timeout, plus the same again for clock skew, because a
      * failover changes the server clock.
      */
-    private static final int OVERDUE_SECONDS = 10;
+    static final int OVERDUE_SECONDS = 10;
 
     private static final int SWEEP_INTERVAL_SECONDS = 5;
     private static final long MAX_PAUSE_NANOS = 50_000_000;
     private static final int PAGE_SIZE = 500;
-    private static final int MAX_PAGES = 20;
-
-    /**
-     * The period whose changes are resent after a cache failover. It exceeds a Redis group's allowed data loss (10 s by
-     * default), with a margin for a shard outage.
-     */
-    private static final int RESEND_WINDOW_SECONDS = 600;
-
     private static final int PUBLISHER_THREADS = 4;
     private static final int QUEUE_CAPACITY = 10_000;
     private static final int PUBLISH_BATCH_SIZE = 100;
@@ -73,13 +61,13 @@ public final class OutboxRelay implements AutoCloseable {
     private final DerivedStores stores;
 
     /** All sinks, by their name in the outbox. */
-    private final Map<String, ChangeSink> sinks = new TreeMap<>();
+    private final Map<String, SinkWriter> sinks = new TreeMap<>();
 
     /**
      * The sinks that are updated immediately. Includes the caches even if there is a stream, because readers would
      * notice a delay.
      */
-    private final List<ChangeSink> immediateSinks = new ArrayList<>();
+    private final List<SinkWriter> immediateSinks = new ArrayList<>();
 
     private final ScheduledThreadPoolExecutor sweeper =
             new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("outbox-sweeper"));
@@ -92,51 +80,55 @@ public final class OutboxRelay implements AutoCloseable {
 
     private final List<Thread> publishers = new ArrayList<>();
 
-    /**
-     * For each cache that has failed over, the shards whose latest changes it may have lost. Confined to the sweeper
-     * thread.
-     */
-    private final Map<String, Set<Shard>> pendingResends = new TreeMap<>();
+    private final List<StoreReconciler> reconcilers = new ArrayList<>();
 
-    /** The last known primary of each cache. Confined to the sweeper thread. */
-    private final Map<String, String> primaries = new TreeMap<>();
+    /** Confined to the sweeper thread. */
+    private final OutboxMetrics metrics;
 
     /**
      * Does nothing before {@link #start}.
      *
-     * @param stream null to write changes directly to the derived stores
+     * @param streams the streams by name; empty to write changes directly to the derived stores
      */
     public OutboxRelay(
             MemberSettings settings,
             ShardStore shards,
             Bindings bindings,
             DerivedStores stores,
-            @Nullable ChangeSink stream) {
+            Map<String, ? extends ChangeSink> streams) {
         this.settings = settings;
         this.shards = shards;
         this.bindings = bindings;
         this.stores = stores;
-        sinks.putAll(stores.all());
-        if (stream == null) {
-            immediateSinks.addAll(stores.all().values());
-        } else {
-            sinks.put(MemberSettings.STREAM, stream);
-            immediateSinks.addAll(stores.caches().values());
-            immediateSinks.add(stream);
-        }
+        this.metrics = new OutboxMetrics(settings.sinks());
+        streams.forEach((name, stream) -> sinks.put(name, new SinkWriter(name, stream, shards)));
+        immediateSinks.addAll(sinks.values());
+        stores.all().forEach((name, store) -> {
+            SinkWriter writer = new SinkWriter(name, store, shards);
+            sinks.put(name, writer);
+            // With a stream, the consumer updates and reconciles the search clusters.
+            if (streams.isEmpty() || !store.needsAllMembers()) {
+                immediateSinks.add(writer);
+                reconcilers.add(new StoreReconciler(name, store, shards, settings.shards().shards()));
+            }
+        });
     }
 
-    /** Starts the publishers and the sweep, which runs every {@value #SWEEP_INTERVAL_SECONDS} seconds. */
+    /** Starts the publishers, the reconcilers and the sweep, which runs every {@value #SWEEP_INTERVAL_SECONDS} s. */
     public void start() {
+        metrics.export();
+        sinks.values().forEach(SinkWriter::start);
+        reconcilers.forEach(StoreReconciler::start);
         for (int i = 0; i < PUBLISHER_THREADS && !immediateSinks.isEmpty(); i++) {
             publishers.add(DaemonThreads.create(
                     "change-publisher",
                     () -> publish(
                             changedMembers,
-                            documents -> immediateSinks.forEach(sink -> DerivedStores.offer(sink, documents)))));
+                            (documents, readNanos) -> immediateSinks.forEach(sink -> sink.offer(documents, readNanos)))));
         }
         if (!stores.caches().isEmpty()) {
-            publishers.add(DaemonThreads.create("cache-filler", () -> publish(missedMembers, stores::fillLocal)));
+            publishers.add(DaemonThreads.create(
+                    "cache-filler", () -> publish(missedMembers, (documents, readNanos) -> stores.fillLocal(documents))));
         }
         publishers.forEach(Thread::start);
         var unused = sweeper.scheduleWithFixedDelay(
@@ -157,7 +149,7 @@ public final class OutboxRelay implements AutoCloseable {
                 !stores.caches().isEmpty() && !shards.members().isUnresponsive(member) && missedMembers.offer(member);
     }
 
-    private void publish(BlockingQueue<Long> members, Consumer<List<MemberDocument>> sink) {
+    private void publish(BlockingQueue<Long> members, ObjLongConsumer<List<MemberDocument>> sink) {
         while (true) {
             try {
                 Set<Long> batch = new LinkedHashSet<>(List.of(members.take()));
@@ -174,27 +166,22 @@ public final class OutboxRelay implements AutoCloseable {
         }
     }
 
-    private void publish(Shard shard, List<Long> members, Consumer<List<MemberDocument>> sink) {
+    private void publish(Shard shard, List<Long> members, ObjLongConsumer<List<MemberDocument>> sink) {
         long startNanos = System.nanoTime();
         try {
             List<MemberDocument> documents = shards.members().getAll(shard, members).stream()
                     .map(MemberDocument::of)
                     .toList();
             if (System.nanoTime() - startNanos < FILL_TIMEOUT_NANOS) {
-                sink.accept(documents);
+                sink.accept(documents, startNanos);
             }
         } catch (ShardException e) {
             LOG.info("cannot publish some changes in {}; will retry: {}", shard, e.getMessage());
         }
     }
 
-    private List<MemberDocument> loadDocuments(Collection<Long> members) throws ShardException {
-        return shards.members().getAll(members).stream().map(MemberDocument::of).toList();
-    }
-
     private void sweep() {
         Set<String> unreachableGroups = new HashSet<>();
-        stores.caches().forEach(this::detectFailover);
         for (Shard shard : settings.shards().shards()) {
             // A group that is failing over must not delay the others.
             if (unreachableGroups.contains(shard.group())) {
@@ -202,15 +189,17 @@ public final class OutboxRelay implements AutoCloseable {
             }
             long startNanos = System.nanoTime();
             try {
-                resendIfPending(shard);
                 if (!shards.hasPendingWork(shard, OVERDUE_SECONDS)) {
+                    metrics.record(shard, List.of());
                     throttle(System.nanoTime() - startNanos);
                     continue;
                 }
-                for (String name : shards.outbox().pendingSinks(shard, OVERDUE_SECONDS)) {
-                    ChangeSink sink = sinks.get(name);
+                List<Backlog> backlogs = shards.outbox().backlogs(shard, OVERDUE_SECONDS);
+                metrics.record(shard, backlogs);
+                for (Backlog backlog : backlogs) {
+                    SinkWriter sink = sinks.get(backlog.sink());
                     if (sink != null) {
-                        drainOutbox(shard, name, sink);
+                        sink.drain(shard);
                     }
                 }
                 finishAbandoned(shard, unreachableGroups);
@@ -222,6 +211,7 @@ public final class OutboxRelay implements AutoCloseable {
                 LOG.error("the periodic cleanup of {} failed", shard, e);
             }
         }
+        metrics.export();
     }
 
     /**
@@ -230,15 +220,6 @@ public final class OutboxRelay implements AutoCloseable {
      */
     private static void throttle(long elapsedNanos) {
         LockSupport.parkNanos(Math.min(MAX_PAUSE_NANOS, 4 * elapsedNanos));
-    }
-
-    private void resendIfPending(Shard shard) throws ShardException {
-        for (Map.Entry<String, Set<Shard>> cache : pendingResends.entrySet()) {
-            if (cache.getValue().contains(shard)) {
-                shards.outbox().requeue(shard, cache.getKey(), RESEND_WINDOW_SECONDS);
-                cache.getValue().remove(shard);
-            }
-        }
     }
 
     private interface PageReader {
@@ -293,52 +274,11 @@ public final class OutboxRelay implements AutoCloseable {
         }
     }
 
-    private void drainOutbox(Shard shard, String name, ChangeSink sink) throws ShardException {
-        List<MemberVersion> pending = shards.outbox().pending(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
-        try {
-            // Limit the pages, so that the backfill of an emptied store does not starve other sinks.
-            for (int page = 0; page < MAX_PAGES && !pending.isEmpty(); page++) {
-                Map<String, Long> sinkVersions = sink.versions(
-                        pending.stream().map(row -> Long.toString(row.member())).toList());
-                List<Long> outdated = new ArrayList<>();
-                for (MemberVersion row : pending) {
-                    Long version = sinkVersions.get(Long.toString(row.member()));
-                    if (version == null ? sink.needsAllMembers() : version < row.version()) {
-                        outdated.add(row.member());
-                    }
-                }
-                if (!outdated.isEmpty()) {
-                    sink.put(loadDocuments(outdated));
-                }
-                shards.outbox().acknowledge(shard, name, pending);
-                pending = pending.size() < PAGE_SIZE
-                        ? List.of()
-                        : shards.outbox().pending(shard, name, OVERDUE_SECONDS, PAGE_SIZE);
-            }
-        } catch (DerivedStoreException e) {
-            LOG.info("cannot update {} with the changes in {}; will retry: {}", name, shard, e.getMessage());
-        }
-    }
-
-    /**
-     * Checks whether a cache has failed over. A new Redis primary may be missing the last writes, and the failover may
-     * have happened while this service was down.
-     */
-    private void detectFailover(String name, RedisCache cache) {
-        try {
-            String primary = cache.primary();
-            if (!primary.equals(primaries.get(name))) {
-                primaries.put(name, primary);
-                pendingResends.put(name, new HashSet<>(settings.shards().shards()));
-            }
-        } catch (DerivedStoreException | RuntimeException e) {
-            LOG.info("cannot check whether {} has failed over: {}", name, e.getMessage());
-        }
-    }
-
     @Override
     public void close() {
         sweeper.shutdownNow();
         publishers.forEach(Thread::interrupt);
+        sinks.values().forEach(SinkWriter::close);
+        reconcilers.forEach(StoreReconciler::close);
     }
 }

@@ -71,15 +71,15 @@ public record MemberSettings(
      * @param site this service's site; empty if there are no caches
      * @param caches the caches, by site; may be empty
      * @param search null if there are no search clusters
-     * @param stream null if the service updates the derived stores directly
+     * @param streams the streams, each of which carries every change; empty if the service updates the derived stores directly
      */
     public record DerivedTargets(
             String site,
             Map<String, Cache> caches,
             @Nullable Search search,
-            @Nullable Stream stream) {}
+            List<Stream> streams) {}
 
-    /** The stream's name in the outbox. */
+    /** The name of the only stream, if there is not one per site. */
     public static final String STREAM = "stream";
 
     private static final int MAX_RATE = 1_000_000;
@@ -97,7 +97,7 @@ public record MemberSettings(
                 access,
                 groups,
                 shards,
-                new DerivedTargets(stores.site(), stores.caches(), stores.search(), null),
+                new DerivedTargets(stores.site(), stores.caches(), stores.search(), List.of()),
                 limits,
                 callers,
                 thresholds,
@@ -121,8 +121,11 @@ public record MemberSettings(
      *
      * @param sentinels the addresses of the masters' Sentinel listeners
      * @param group the group's name in the arbiter
+     * @param security for the Redis servers
+     * @param sentinelSecurity for the Sentinel listeners
      */
-    public record Cache(List<HostPort> sentinels, String group, Credentials credentials) {}
+    public record Cache(
+            List<HostPort> sentinels, String group, ClientSecurity security, ClientSecurity sentinelSecurity) {}
 
     /**
      * An Elasticsearch or OpenSearch cluster. It is updated through its nodes, not through a DNS name that changes on
@@ -146,8 +149,12 @@ public record MemberSettings(
      */
     public record Search(String index, HostPort reads, Map<String, Cluster> clusters, int shards, int shardsPerNode) {}
 
-    /** A RocketMQ topic. */
-    public record Stream(List<HostPort> nameServers, String topic) {}
+    /**
+     * A RocketMQ topic.
+     *
+     * @param name the stream's name in the outbox and in metrics: {@code stream}, or {@code stream-SITE}
+     */
+    public record Stream(String name, List<HostPort> nameServers, String topic, ClientSecurity security) {}
 
     /**
      * The rate limits, in requests a second.
@@ -184,10 +191,10 @@ public record MemberSettings(
         return "search-" + cluster;
     }
 
-    /** The sinks that must receive each change: the stream, or every derived store if there is no stream. */
+    /** The sinks that must receive each change: the streams, or every derived store if there is no stream. */
     public List<String> sinks() {
-        if (stores.stream() != null) {
-            return List.of(STREAM);
+        if (!stores.streams().isEmpty()) {
+            return stores.streams().stream().map(Stream::name).toList();
         }
         List<String> sinks = new ArrayList<>();
         stores.caches().keySet().forEach(site -> sinks.add(cacheName(site)));
@@ -254,7 +261,8 @@ public record MemberSettings(
                         new Cache(
                                 section.hostPorts("sentinels", 1, 9),
                                 section.groupName("group"),
-                                credentials(section))));
+                                ClientSecurity.read(section, ""),
+                                ClientSecurity.read(section, "sentinel-"))));
         String site = caches.isEmpty() ? "" : root.name("site");
         root.check(
                 caches.isEmpty() || caches.containsKey(site),
@@ -287,7 +295,7 @@ public record MemberSettings(
                         site,
                         Collections.unmodifiableMap(caches),
                         root.has("search") ? search(root.section("search")) : null,
-                        root.has("stream") ? stream(root.section("stream")) : null),
+                        streams(root, consumerOnly)),
                 new Limits(
                         limits.intAt("total", 5_000, 1, MAX_RATE),
                         limits.intAt("other-callers", 5_000, 1, MAX_RATE),
@@ -325,8 +333,28 @@ public record MemberSettings(
         }
     }
 
-    private static Stream stream(SettingsSection section) {
-        return new Stream(section.hostPorts("name-servers", 1, 9), section.name("topic", "members"));
+    private static List<Stream> streams(SettingsSection root, boolean consumerOnly) {
+        List<Stream> streams = new ArrayList<>();
+        Map<String, SettingsSection> sites = root.sectionMap("streams");
+        sites.forEach((site, section) -> streams.add(stream(STREAM + "-" + site, section)));
+        // Only the service's outbox guarantees that each stream has every change.
+        root.check(
+                sites.isEmpty() || !(consumerOnly || root.has(STREAM)),
+                "streams",
+                String.join(", ", sites.keySet()),
+                "requires 'groups' or 'series', and must not be combined with 'stream'");
+        if (root.has(STREAM)) {
+            streams.add(stream(STREAM, root.section(STREAM)));
+        }
+        return List.copyOf(streams);
+    }
+
+    private static Stream stream(String name, SettingsSection section) {
+        return new Stream(
+                name,
+                section.hostPorts("name-servers", 1, 9),
+                section.name("topic", "members"),
+                ClientSecurity.read(section, ""));
     }
 
     private static Search search(SettingsSection section) {

@@ -30,7 +30,9 @@ final class GroupDataSource implements DataSource {
             // Sends related statements in one round trip. Client input is always a parameter, never part of the SQL.
             + "&allowMultiQueries=true"
             // A host that vanishes leaves open transactions and their locks behind.
-            + "&sessionVariables=wait_timeout=30,innodb_lock_wait_timeout=1";
+            + "&sessionVariables=wait_timeout=30,innodb_lock_wait_timeout=1"
+            // Local time is ambiguous when daylight saving time ends.
+            + ",time_zone='%2B00:00'";
 
     /** How long connection attempts continue after a caller's request. A caller waits at most a second. */
     private static final long DEMAND_WINDOW_NANOS = 2_000_000_000;

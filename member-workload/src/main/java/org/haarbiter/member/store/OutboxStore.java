@@ -10,23 +10,32 @@ import org.haarbiter.member.core.ShardException;
 
 /** The transactional outbox of each shard: the changed members that a sink may not have received yet. Thread-safe. */
 public final class OutboxStore {
-    private static final int PAGE_SIZE = 1_000;
+    /** Bounds the time of a count. */
+    private static final int MAX_COUNTED = 100_000;
+
+    /** A sink's overdue entries in one shard: their number, up to {@value #MAX_COUNTED}, and the age of the oldest. */
+    public record Backlog(String sink, long entries, long ageSeconds) {}
 
     private final ShardExecutor executor;
-    private final MemberStore memberStore;
 
-    OutboxStore(ShardExecutor executor, MemberStore memberStore) {
+    OutboxStore(ShardExecutor executor) {
         this.executor = executor;
-        this.memberStore = memberStore;
     }
 
-    /** The sinks with outbox entries older than {@code seconds}. */
-    public List<String> pendingSinks(Shard shard, int seconds) throws ShardException {
-        return executor.query(
-                shard,
-                row -> row.getString(1),
-                "SELECT sink FROM {}.outbox WHERE at < NOW(3) - INTERVAL ? SECOND GROUP BY sink",
-                seconds);
+    /** The backlog of each sink that has outbox entries older than {@code seconds}. */
+    public List<Backlog> backlogs(Shard shard, int seconds) throws ShardException {
+        List<Backlog> backlogs = new ArrayList<>();
+        for (String sink : executor.query(shard, row -> row.getString(1), "SELECT DISTINCT sink FROM {}.outbox")) {
+            backlogs.addAll(executor.query(
+                    shard,
+                    row -> new Backlog(sink, row.getLong(1), row.getLong(2)),
+                    "SELECT COUNT(*), TIMESTAMPDIFF(SECOND, MIN(at), NOW(3)) FROM (SELECT at FROM {}.outbox WHERE sink=?"
+                            + " AND at < NOW(3) - INTERVAL ? SECOND ORDER BY at LIMIT ?) overdue HAVING COUNT(*) > 0",
+                    sink,
+                    seconds,
+                    MAX_COUNTED));
+        }
+        return backlogs;
     }
 
     /** A sink's outbox entries that are older than {@code seconds}. */
@@ -54,44 +63,5 @@ public final class OutboxStore {
                                 + ") AND (member_id, version) IN ("
                                 + placeholders("(?, ?)", members.size()) + ")",
                         values.toArray()));
-    }
-
-    /** Requeues the members that changed in the last {@code seconds} for a sink that may have lost them. */
-    public void requeue(Shard shard, String sink, int seconds) throws ShardException {
-        requeue(
-                shard,
-                sink,
-                executor.query(
-                        shard,
-                        MemberVersion::read,
-                        "SELECT member_id, version FROM {}.member WHERE updated_at > NOW(3) - INTERVAL ? SECOND",
-                        seconds));
-    }
-
-    /** Queues all members of the shard for a sink whose missing members are unknown. */
-    public void requeueAll(Shard shard, String sink) throws ShardException {
-        List<MemberVersion> page = memberStore.versionsAfter(shard, 0, PAGE_SIZE);
-        while (!page.isEmpty()) {
-            requeue(shard, sink, page);
-            page = memberStore.versionsAfter(shard, page.get(page.size() - 1).member(), PAGE_SIZE);
-        }
-    }
-
-    private void requeue(Shard shard, String sink, List<MemberVersion> members) throws ShardException {
-        for (int i = 0; i < members.size(); i += PAGE_SIZE) {
-            List<Object> values = new ArrayList<>();
-            List<MemberVersion> batch = members.subList(i, Math.min(members.size(), i + PAGE_SIZE));
-            batch.forEach(item -> values.addAll(List.of(sink, item.member(), item.version())));
-            // A member may have changed since it was read.
-            Object unused = executor.autoCommit(
-                    shard,
-                    connection -> update(
-                            connection,
-                            shard,
-                            "INSERT INTO {}.outbox (sink, member_id, version) VALUES "
-                                    + placeholders("(?, ?, ?)", batch.size())
-                                    + " ON DUPLICATE KEY UPDATE version=GREATEST(version, VALUES(version))",
-                            values.toArray()));
-        }
     }
 }

@@ -34,7 +34,7 @@ public final class ShardStore implements AutoCloseable {
         this.deferred = new DeferredWriter(executor);
         this.members = new MemberStore(executor, shards, settings.sinks());
         this.bindings = new BindingStore(executor, shards, deferred, members);
-        this.outbox = new OutboxStore(executor, members);
+        this.outbox = new OutboxStore(executor);
         this.audit = new AuditStore(executor, shards);
     }
 
@@ -48,6 +48,11 @@ public final class ShardStore implements AutoCloseable {
         return bindings;
     }
 
+    /** The members in the order of their last change. */
+    public ChangeScanner changes() {
+        return new ChangeScanner(executor);
+    }
+
     /** The changes that wait for the sinks. */
     public OutboxStore outbox() {
         return outbox;
@@ -59,7 +64,7 @@ public final class ShardStore implements AutoCloseable {
     }
 
     /**
-     * Whether {@link OutboxStore#pendingSinks}, {@link BindingStore#abandonedReservations},
+     * Whether {@link OutboxStore#backlogs}, {@link BindingStore#abandonedReservations},
      * {@link BindingStore#pendingReleases} or {@link BindingStore#purgeTokens} would find anything, in one query
      * instead of four.
      */

@@ -1,6 +1,7 @@
 package org.haarbiter.member.stream;
 
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -9,6 +10,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.consumer.DefaultMQPullConsumer;
 import org.apache.rocketmq.client.consumer.PullResult;
 import org.apache.rocketmq.client.consumer.PullStatus;
@@ -19,12 +22,16 @@ import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
+import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.exception.RemotingException;
+import org.apache.rocketmq.remoting.netty.TlsSystemConfig;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.derived.ChangeSink;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.settings.MemberSettings;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -63,6 +70,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     }
 
     private final String topic;
+    private final String partitionPrefix;
     private final DefaultMQProducer producer;
     private final DefaultMQPullConsumer consumer;
 
@@ -77,22 +85,44 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     /** Creates the stream without connecting yet. */
     public RocketMqTopic(MemberSettings.Stream settings) throws DerivedStoreException {
         this.topic = settings.topic();
+        this.partitionPrefix = settings.name().equals(MemberSettings.STREAM) ? "" : Topic.partitionPrefix(settings.name());
+        Credentials login = settings.security().credentials();
+        RPCHook signer =
+                login == null ? null : new AclClientRPCHook(new SessionCredentials(login.user(), login.password()));
         String servers = settings.nameServers().stream().map(HostPort::toString).collect(Collectors.joining(";"));
         String instance = UUID.randomUUID().toString();
-        this.producer = new DefaultMQProducer("members");
+        this.producer = new DefaultMQProducer("members", signer);
         producer.setNamesrvAddr(servers);
         producer.setInstanceName(instance);
         producer.setSendMsgTimeout(SEND_TIMEOUT_MILLIS);
         producer.setPollNameServerInterval(ROUTE_REFRESH_MILLIS);
-        this.consumer = new DefaultMQPullConsumer("members-consumer");
+        this.consumer = new DefaultMQPullConsumer("members-consumer", signer);
         consumer.setNamesrvAddr(servers);
         consumer.setInstanceName(instance + "-consumer");
         consumer.setPollNameServerInterval(ROUTE_REFRESH_MILLIS);
         execute("start", () -> {
-            producer.start();
-            consumer.start();
+            start(producer, consumer, settings.security().ca());
             return topic;
         });
+    }
+
+    /** Starts the clients. Synchronized, because they read their TLS settings from static fields as they start. */
+    private static synchronized void start(DefaultMQProducer producer, DefaultMQPullConsumer consumer, @Nullable Path ca)
+            throws MQClientException {
+        if (ca != null) {
+            // By default the client trusts every certificate.
+            TlsSystemConfig.tlsTestModeEnable = false;
+            TlsSystemConfig.tlsClientAuthServer = true;
+            TlsSystemConfig.tlsClientTrustCertPath = ca.toString();
+            // A broker's file on the same host must not override these settings.
+            TlsSystemConfig.tlsConfigFile = "";
+            // The client does not pass the server's address to Netty, so only the certificate chain can be verified.
+            System.setProperty("io.netty.handler.ssl.defaultEndpointVerificationAlgorithm", "NONE");
+            producer.setUseTLS(true);
+            consumer.setUseTLS(true);
+        }
+        producer.start();
+        consumer.start();
     }
 
     private <T> T execute(String operation, Request<T> request) throws DerivedStoreException {
@@ -197,7 +227,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         if (partitions.isEmpty() || now - partitionsRefreshedNanos > PARTITION_REFRESH_NANOS) {
             Map<String, MessageQueue> queues = new TreeMap<>();
             for (MessageQueue queue : execute("fetch queues", () -> consumer.fetchSubscribeMessageQueues(topic))) {
-                queues.put(topic + "-" + queue.getBrokerName() + "-" + queue.getQueueId(), queue);
+                queues.put(partitionPrefix + topic + "-" + queue.getBrokerName() + "-" + queue.getQueueId(), queue);
             }
             partitions = queues;
             partitionsRefreshedNanos = now;

@@ -1,16 +1,21 @@
 package org.haarbiter.member.stream;
 
+import io.prometheus.client.Gauge;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.DerivedStore.Progress;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.stream.Backfill.Gap;
 import org.haarbiter.member.stream.Topic.EndOffsets;
 import org.haarbiter.member.stream.Topic.Messages;
 import org.jspecify.annotations.Nullable;
@@ -33,55 +38,89 @@ public final class StreamConsumer implements AutoCloseable {
     public static final Duration PAUSE = Duration.ofMillis(200);
 
     private static final long FAILURE_BACKOFF_NANOS = 500_000_000;
-    private static final long BACKFILL_INTERVAL_NANOS = 300_000_000_000L;
     private static final long JOIN_TIMEOUT_MILLIS = 5_000;
 
-    /** Handles a store that is missing messages which the brokers no longer retain. */
-    public interface GapHandler {
-        /**
-         * Arranges a full backfill of the store. The consumer blocks until this method returns.
-         *
-         * @param firstRun true if the store has not consumed anything yet
-         * @return true if the store will be backfilled; false if it continues without the missing messages
-         */
-        boolean backfill(String store, boolean firstRun) throws DerivedStoreException;
-    }
+    /** A stream counts as unavailable after this time without progress. */
+    private static final long UNAVAILABLE_NANOS = 1_500_000_000;
 
+    private static final Gauge LAG_MESSAGES = Gauge.build(
+                    "member_consumer_lag_messages", "The messages of a stream that a store has not applied.")
+            .labelNames("store", "stream")
+            .register();
+    private static final Gauge LAG_SECONDS = Gauge.build(
+                    "member_consumer_lag_seconds", "The time since a store was last at the end of a stream.")
+            .labelNames("store", "stream")
+            .register();
+
+    private final String storeName;
+    private final String stream;
     private final String name;
     private final Topic topic;
     private final DerivedStore store;
-    private final GapHandler gapHandler;
+    private final Backfill backfill;
+
+    /** When each of the store's streams was last checkpointed by its own consumer. Shared by these consumers. */
+    private final Map<String, Long> checkpointNanos;
+
     private final long pauseNanos;
     private final Thread thread;
     private volatile boolean running = true;
+    private volatile long caughtUpNanos = System.nanoTime();
     private String lastError = "";
+    private boolean markedIncomplete;
 
-    /** The time of the last backfill. */
-    private long lastBackfillNanos = System.nanoTime() - BACKFILL_INTERVAL_NANOS - 1;
+    /** The positions at the last step, from which the lag is computed while the store is down. */
+    private Map<String, Long> positions = Map.of();
+
+    /** The end of the stream when a gap was detected; null if there is no gap. */
+    private @Nullable EndOffsets gapEnd;
 
     /** The partitions whose next message was still on the brokers at the last step. */
     private final Set<String> gaplessPartitions = new HashSet<>();
 
     /**
-     * Creates a consumer and starts its thread.
+     * Starts a consumer for each of a store's streams.
      *
+     * @param streams the streams by name. If there are several, each must carry every change, and name its partitions
+     *     with {@link Topic#partitionPrefix}
      * @param pause the pause after a step that leaves nothing to read; see {@link #PAUSE}
      */
-    public static StreamConsumer start(
-            String name, Topic topic, DerivedStore store, GapHandler gapHandler, Duration pause) {
-        StreamConsumer consumer = new StreamConsumer(name, topic, store, gapHandler, pause);
-        consumer.thread.start();
-        return consumer;
+    public static List<StreamConsumer> start(
+            String name, Map<String, ? extends Topic> streams, DerivedStore store, Backfill backfill, Duration pause) {
+        Map<String, Long> checkpointNanos = new ConcurrentHashMap<>();
+        List<StreamConsumer> consumers = new ArrayList<>();
+        streams.forEach((stream, topic) ->
+                consumers.add(new StreamConsumer(name, stream, topic, store, backfill, checkpointNanos, pause)));
+        consumers.forEach(consumer -> consumer.thread.start());
+        return consumers;
     }
 
     /** Creates a consumer without starting its thread, so that the caller runs each step. */
-    StreamConsumer(String name, Topic topic, DerivedStore store, GapHandler gapHandler, Duration pause) {
+    StreamConsumer(
+            String storeName,
+            String stream,
+            Topic topic,
+            DerivedStore store,
+            Backfill backfill,
+            Map<String, Long> checkpointNanos,
+            Duration pause) {
         this.pauseNanos = pause.toNanos();
-        this.name = name;
+        this.storeName = storeName;
+        this.stream = stream;
+        this.name = storeName + " from " + stream;
         this.topic = topic;
         this.store = store;
-        this.gapHandler = gapHandler;
-        this.thread = DaemonThreads.create("consumer-" + name, this::run);
+        this.backfill = backfill;
+        this.checkpointNanos = checkpointNanos;
+        this.thread = DaemonThreads.create("consumer-" + storeName + "-" + stream, this::run);
+        checkpointNanos.put(stream, System.nanoTime());
+        Gauge.Child lag = new Gauge.Child() {
+            @Override
+            public double get() {
+                return (System.nanoTime() - caughtUpNanos) / 1e9;
+            }
+        };
+        LAG_SECONDS.setChild(lag, storeName, stream);
     }
 
     private void run() {
@@ -110,12 +149,73 @@ public final class StreamConsumer implements AutoCloseable {
     /** Returns whether there is more to read. */
     boolean step() throws DerivedStoreException {
         EndOffsets endOffsets = topic.endOffsets();
-        Map<String, Long> positions = store.positions(endOffsets.partitions().keySet());
+        try {
+            positions = new TreeMap<>(store.positions(endOffsets.partitions().keySet()));
+            if (backfill.isPending()) {
+                markIncomplete(endOffsets);
+                throw new DerivedStoreException("the store must first be backfilled from the shards");
+            }
+            markedIncomplete = false;
+            boolean hasMore = consume(endOffsets);
+            if (lag(endOffsets) == 0) {
+                caughtUpNanos = System.nanoTime();
+                renewUnavailableStreams(endOffsets.timestampMillis());
+            }
+            return hasMore;
+        } finally {
+            LAG_MESSAGES.labels(storeName, stream).set((double) lag(endOffsets));
+        }
+    }
+
+    private long lag(EndOffsets endOffsets) {
+        return endOffsets.partitions().entrySet().stream()
+                .mapToLong(end -> Math.max(0, end.getValue() - positions.getOrDefault(end.getKey(), 0L)))
+                .sum();
+    }
+
+    /**
+     * Makes the checkpoints show unapplied messages. They are written only once, because the arbiter does not select a
+     * cluster whose checkpoints are not renewed, whereas it would select a lagging one and wait for it.
+     */
+    private void markIncomplete(EndOffsets endOffsets) throws DerivedStoreException {
+        if (!markedIncomplete && !positions.isEmpty()) {
+            Map<String, Progress> progress = new TreeMap<>();
+            positions.forEach((partition, position) ->
+                    progress.put(partition, new Progress(position, position + 1, endOffsets.timestampMillis())));
+            store.checkpoint(progress);
+            markedIncomplete = true;
+        }
+    }
+
+    /**
+     * Renews the checkpoints of unavailable streams at their positions, because this stream carries the same changes.
+     * Otherwise the arbiter could promote no cluster after the loss of a site and its brokers.
+     */
+    private void renewUnavailableStreams(long timestampMillis) throws DerivedStoreException {
+        for (Map.Entry<String, Long> other : checkpointNanos.entrySet()) {
+            if (other.getKey().equals(stream) || System.nanoTime() - other.getValue() < UNAVAILABLE_NANOS) {
+                continue;
+            }
+            List<String> partitions = store.monitoredPartitions().stream()
+                    .filter(partition -> partition.startsWith(Topic.partitionPrefix(other.getKey())))
+                    .toList();
+            Map<String, Progress> progress = new TreeMap<>();
+            if (!partitions.isEmpty()) {
+                store.positions(partitions)
+                        .forEach((partition, at) -> progress.put(partition, new Progress(at, at, timestampMillis)));
+            }
+            if (!progress.isEmpty()) {
+                store.checkpoint(progress);
+            }
+        }
+    }
+
+    private boolean consume(EndOffsets endOffsets) throws DerivedStoreException {
         Map<String, Progress> progress = new TreeMap<>();
         boolean hasMore = false;
         for (Map.Entry<String, Long> partition : endOffsets.partitions().entrySet()) {
             long end = partition.getValue();
-            long position = startPosition(partition.getKey(), positions.get(partition.getKey()), end);
+            long position = startPosition(partition.getKey(), end, endOffsets);
             if (position < end) {
                 Messages messages = topic.read(partition.getKey(), position, BATCH_SIZE);
                 if (messages.documents().isEmpty()) {
@@ -125,7 +225,7 @@ public final class StreamConsumer implements AutoCloseable {
                     messages.documents()
                             .forEach(document ->
                                     newest.merge(document.id(), document, (a, b) -> a.version() > b.version() ? a : b));
-                    store.put(newest.values());
+                    store.replay(newest.values());
                 }
                 // Without the first condition, the consumer would spin while the brokers withhold a message.
                 hasMore |= messages.next() > position && messages.next() < end;
@@ -135,10 +235,14 @@ public final class StreamConsumer implements AutoCloseable {
                     partition.getKey(), new Progress(position, Math.max(position, end), endOffsets.timestampMillis()));
         }
         store.checkpoint(progress);
+        progress.forEach((partition, saved) -> positions.put(partition, saved.position()));
+        checkpointNanos.put(stream, System.nanoTime());
+        gapEnd = null;
         return hasMore;
     }
 
-    private long startPosition(String partition, @Nullable Long storedPosition, long end) throws DerivedStoreException {
+    private long startPosition(String partition, long end, EndOffsets endOffsets) throws DerivedStoreException {
+        Long storedPosition = positions.get(partition);
         if (storedPosition == null && !store.needsAllMembers()) {
             // The store is empty, so nothing in it can be stale.
             return end;
@@ -146,31 +250,32 @@ public final class StreamConsumer implements AutoCloseable {
         long position = storedPosition == null ? 0 : storedPosition;
         // Messages may have arrived since the end offset was queried.
         if (position > end && position > topic.endOffset(partition)) {
-            throw new DerivedStoreException(
-                    "the store is at offset " + position + " of " + partition + ", which ends at " + end
-                            + ": the brokers have lost their data, so configure a new topic for the stream");
+            long resume = Math.min(end, requireCovered(Gap.TOPIC_RESET, endOffsets).getOrDefault(partition, 0L));
+            LOG.warn("{}: {} ends before the position {}; resuming at {}", name, partition, position, resume);
+            store.deleteCheckpoint(partition);
+            return resume;
         }
         if (position >= end || gaplessPartitions.contains(partition)) {
             return position;
         }
         long startOffset = topic.startOffset(partition);
         if (position < startOffset) {
-            LOG.warn(
-                    "{} is missing messages {} to {} of {}, which the brokers no longer retain",
-                    name,
-                    position,
-                    startOffset,
-                    partition);
-            // One backfill covers the gaps of all partitions, but an old backfill may not cover a new gap.
-            if (System.nanoTime() - lastBackfillNanos > BACKFILL_INTERVAL_NANOS) {
-                if (gapHandler.backfill(name, storedPosition == null)) {
-                    lastBackfillNanos = System.nanoTime();
-                }
-            }
+            var unused =
+                    requireCovered(storedPosition == null ? Gap.FIRST_MESSAGES_EXPIRED : Gap.MESSAGES_EXPIRED, endOffsets);
+            LOG.warn("{}: skipping the expired messages {} to {} of {}", name, position, startOffset, partition);
             position = startOffset;
         }
         gaplessPartitions.add(partition);
         return position;
+    }
+
+    /** Throws until the backfill has covered a gap; then returns the end offsets from when the gap was detected. */
+    private Map<String, Long> requireCovered(Gap gap, EndOffsets endOffsets) throws DerivedStoreException {
+        if (gapEnd == null) {
+            gapEnd = new EndOffsets(endOffsets.partitions(), System.currentTimeMillis());
+        }
+        backfill.requireCovered(gap, gapEnd.timestampMillis());
+        return gapEnd.partitions();
     }
 
     @Override

@@ -24,6 +24,11 @@ public interface Topic {
      */
     record Messages(List<MemberDocument> documents, long next) {}
 
+    /** The prefix of a stream's partition names, if each site has a stream. */
+    static String partitionPrefix(String stream) {
+        return stream + "/";
+    }
+
     /** The end offsets of all partitions. */
     EndOffsets endOffsets() throws DerivedStoreException;
 

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.member.MemberMain;
@@ -69,7 +70,7 @@ class MemberServerTest {
         ShardStore shards = new ShardStore(settings, settings.access().graceMillis());
         DerivedStores stores = new DerivedStores(settings);
         Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
-        OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, null);
+        OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, Map.of());
         resources.addAll(List.of(shards, stores, relay, new MemberServer(settings, shards, bindings, stores, relay)));
         url = "http://" + listen;
     }

@@ -73,7 +73,7 @@ class MemberSettingsTest {
                 search: {index: orders-1, clusters: {north: {nodes: ["127.0.0.1:9200"]}}}
                 """);
         assertThat(settings.groups()).isEmpty();
-        assertThat(requireNonNull(settings.stores().stream()).topic()).isEqualTo("orders");
+        assertThat(settings.stores().streams().get(0).topic()).isEqualTo("orders");
     }
 
     @Test

@@ -446,7 +446,7 @@ class MemberShardsIT {
     private URI serve(MemberSettings settings, ShardStore shards) throws IOException {
         DerivedStores stores = register(new DerivedStores(settings));
         Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
-        OutboxRelay relay = register(new OutboxRelay(settings, shards, bindings, stores, null));
+        OutboxRelay relay = register(new OutboxRelay(settings, shards, bindings, stores, Map.of()));
         MemberServer server = register(new MemberServer(settings, shards, bindings, stores, relay));
         return URI.create("http://" + server.address() + "/members/");
     }

@@ -24,6 +24,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.settings.ClientSecurity;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.stream.RocketMqTopic;
 import org.haarbiter.testkit.ChildProcess;
@@ -203,7 +204,8 @@ class GettingStartedIT {
             ArbiterApi api = new ArbiterApi(List.of(ADMIN), Host.local());
             awaitHealthy(api, "orders", clusters);
             try (RocketMqTopic topic =
-                    new RocketMqTopic(new MemberSettings.Stream(List.of(brokers.nameServer()), "orders"))) {
+                    new RocketMqTopic(new MemberSettings.Stream(
+                            MemberSettings.STREAM, List.of(brokers.nameServer()), "orders", ClientSecurity.NONE))) {
                 writeOrder(topic, clusters.get(0), 1);
                 awaitHealthy(api, "orders", clusters);
                 hactl("switchover", "orders", "--to", "south", "--reason", "to try it");

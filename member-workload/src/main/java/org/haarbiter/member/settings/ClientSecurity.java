@@ -1,0 +1,36 @@
+package org.haarbiter.member.settings;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.tls.CaCertificates;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How the service logs in to a server, and verifies it.
+ *
+ * @param credentials null for a server without authentication
+ * @param ca the CA of the server's certificate, in PEM; null for a connection without TLS
+ */
+public record ClientSecurity(@Nullable Credentials credentials, @Nullable Path ca) {
+    /** Neither a login nor TLS. */
+    public static final ClientSecurity NONE = new ClientSecurity(null, null);
+
+    /** Reads the optional keys {@code credentials-file} and {@code ca-file}, each with this prefix. */
+    static ClientSecurity read(SettingsSection section, String prefix) {
+        String login = prefix + "credentials-file";
+        String caKey = prefix + "ca-file";
+        Path ca = section.has(caKey) ? section.path(caKey) : null;
+        if (ca != null) {
+            String expected = "must be a readable file with certificates in PEM";
+            try {
+                section.check(CaCertificates.leafExpiry(ca) != null, caKey, ca, expected);
+            } catch (IOException | GeneralSecurityException e) {
+                section.check(false, caKey, ca, expected + ": " + e.getMessage());
+            }
+        }
+        return new ClientSecurity(section.has(login) ? Credentials.read(section, login, section.path(login)) : null, ca);
+    }
+}
