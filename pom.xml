@@ -99,6 +99,10 @@
       <dependency><groupId>redis.clients.authentication</groupId><artifactId>redis-authx-core</artifactId><version>0.1.1-beta2</version></dependency>
       <dependency><groupId>io.lettuce</groupId><artifactId>lettuce-core</artifactId><version>7.7.0.RELEASE</version></dependency>
       <dependency><groupId>org.redisson</groupId><artifactId>redisson</artifactId><version>4.7.0</version></dependency>
+      <dependency>
+        <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.13</version>
+        <exclusions><exclusion><groupId>org.checkerframework</groupId><artifactId>checker-qual</artifactId></exclusion></exclusions>
+      </dependency>
       <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>7.1.0</version></dependency>
       <dependency><groupId>org.hdrhistogram</groupId><artifactId>HdrHistogram</artifactId><version>2.2.2</version></dependency>
       <!-- The client needs only these. Its declared dependencies would add netty-all, an old JSON library and 80 more. -->
