@@ -2,6 +2,7 @@
 
 listen: "10.0.1.80:8080"
 allowed-hosts: [members.example]    # host names that clients use, in addition to IP addresses
+shutdown-delay-millis: 5000         # keeps serving after SIGTERM, until load balancers and DNS have dropped the instance
 credentials-file: member-credentials.yaml
 ca-file: ca.crt                     # the CA of the database servers
 connections: 4                      # maximum per group; 20 requests per second need less than one
@@ -30,8 +31,10 @@ search:
     south: {nodes: ["10.0.2.31:9200", "10.0.2.32:9200"]}
     market: {nodes: ["10.0.1.41:9200"]}
 
-rate-limits: {total: 20000, other-callers: 100, per-subject: 20} # requests per second: in total, for unlisted callers, per member or account
 audit: {max-accounts: 10, max-former-members: 2}     # report members with more accounts, and accounts that more members unbound in 30 days
-callers:                            # identified by the HTTP header Caller
-  orders: {rate: 15000}
-  marketing: {rate: 300, search: "marketing.db.example:9200"}   # its searches go to the cluster 'market', isolated from other callers
+
+# Requests per second on each instance. SIGHUP reloads both sections (docs/how-to/member-service-rate-limits.md).
+rate-limits: {total: 20000, per-subject: 20, anonymous: 0} # all callers; one caller on one member or account; without a token
+callers:                            # each sends 'Authorization: Bearer TOKEN'
+  orders: {token-file: orders.token, rate: 15000, reserved: 10000}   # no other caller can use the reserved share of the total
+  marketing: {token-file: marketing.token, rate: 300, search: "marketing.db.example:9200"}   # its searches go to the cluster 'market', isolated from other callers

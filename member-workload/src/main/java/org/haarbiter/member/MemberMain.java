@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -29,6 +28,7 @@ import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.api.MemberServer;
+import org.haarbiter.member.api.TrafficReport;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
@@ -58,6 +58,7 @@ import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.member.stream.RocketMqTopics;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -89,6 +90,7 @@ public final class MemberMain implements Runnable {
     private static final int EXIT_FAILED = 1;
     private static final int EXIT_USAGE = 2;
     private static final int EXIT_UNREACHABLE = 3;
+    private static final int EXIT_TERMINATED = 143;
 
     /** The output format. */
     enum Output {
@@ -201,7 +203,7 @@ public final class MemberMain implements Runnable {
     public void run() {
         throw new ParameterException(
                 Objects.requireNonNull(spec).commandLine(),
-                "missing command (must be serve, consume, check, schema, load, verify, report, audit, repair, help or version)");
+                "missing command (must be serve, consume, check, schema, load, verify, report, audit, repair, traffic, help or version)");
     }
 
     private MemberSettings settings() {
@@ -280,19 +282,41 @@ public final class MemberMain implements Runnable {
                             new ConsistencyAudit(settings, shards, bindings, stores),
                             new AnomalyReport(settings, shards),
                             auditSeconds)) {
+                ProcessSignals signals = handleSignals();
                 relay.start();
                 auditScheduler.start();
                 System.out.println("member: http://" + server.address());
-                awaitShutdown();
+                signals.awaitTermination(() -> server.reload(config));
+                server.drain();
                 return 0;
             }
         });
     }
 
+    private static ProcessSignals handleSignals() {
+        return new ProcessSignals(() -> System.exit(EXIT_TERMINATED));
+    }
+
+    /** Blocks a consumer until SIGTERM or SIGINT. */
     private static void awaitShutdown() throws InterruptedException {
-        CountDownLatch shutdown = new CountDownLatch(1);
-        Runtime.getRuntime().addShutdownHook(new Thread(shutdown::countDown));
-        shutdown.await();
+        handleSignals()
+                .awaitTermination(() -> LoggerFactory.getLogger(MemberMain.class)
+                        .warn("A consumer does not reload its settings. Restart it to apply changes."));
+    }
+
+    @Command(description = "Lists each caller's limits, request rate and rejections on one instance of the service.")
+    int traffic(
+            @Option(names = "--url", description = "The instance (default: 'listen' in the settings).")
+                    @Nullable URI url)
+            throws IOException {
+        if (url != null
+                && (url.getHost() == null || !"http".equals(url.getScheme()) || url.getPort() < 1 || url.getPort() > 65_535)) {
+            throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
+        }
+        TrafficReport report =
+                TrafficReport.fetch(url == null ? settings().listen() : HostPort.parse(url.getHost() + ":" + url.getPort()));
+        print(report, report.toTable());
+        return 0;
     }
 
     private ParameterException usageError(String message) {

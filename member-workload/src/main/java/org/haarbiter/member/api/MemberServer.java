@@ -5,12 +5,15 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.SerializationFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.prometheus.client.CollectorRegistry;
+import io.prometheus.client.Counter;
+import io.prometheus.client.Gauge;
 import io.prometheus.client.Histogram;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URLDecoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HashSet;
@@ -19,6 +22,11 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.IntSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.haarbiter.common.http.HostHeader;
@@ -26,7 +34,11 @@ import org.haarbiter.common.http.HttpListener;
 import org.haarbiter.common.http.HttpListener.Reply;
 import org.haarbiter.common.http.HttpListener.Request;
 import org.haarbiter.common.http.MetricsText;
+import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.time.Ticker;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
@@ -37,9 +49,11 @@ import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.ratelimit.RateLimits;
 import org.haarbiter.member.search.SearchClient;
 import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.member.settings.TrafficRules;
 import org.haarbiter.member.store.ShardStore;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -54,6 +68,19 @@ public final class MemberServer implements AutoCloseable {
     private static final int QUEUE_CAPACITY = 2_000;
     private static final int MAX_CONNECTIONS = 10_000;
 
+    /** With the longest shutdown delay, this leaves 10 s of TimeoutStopSec in ha-member@.service. */
+    private static final long DRAIN_TIMEOUT_SECONDS = 20;
+
+    private static final Counter CALLER_REQUESTS = Counter.build(
+                    "member_caller_requests_total", "Requests that passed authentication and the rate limits.")
+            .labelNames("caller", "route")
+            .register();
+    private static final Gauge READY = Gauge.build("member_ready", "1 if GET /readyz returns 200, otherwise 0.")
+            .register();
+    private static final Gauge RELOAD_SUCCESSFUL = Gauge.build(
+                    "member_config_last_reload_successful", "0 if the last reload was rejected, otherwise 1.")
+            .register();
+
     private static final int MAX_RESULTS = 200;
     private static final Histogram REQUEST_SECONDS = Histogram.build(
                     "member_request_duration_seconds", "The time from a request's arrival to its response.")
@@ -64,15 +91,18 @@ public final class MemberServer implements AutoCloseable {
     private static final String JSON = "application/json";
     private static final String SOURCE = "Source";
     private static final String SHARD = "shard";
-    private static final String METRICS = "GET metrics/1";
+
+    /** The routes for load balancers and operators, which need no token and have no rate limit. */
+    private static final Set<String> STATUS_ROUTES =
+            Set.of("GET metrics/1", "GET livez/1", "GET readyz/1", "GET traffic/1");
+
     private static final Set<String> ROUTES = Set.of(
             "POST members/1",
             "GET members/1",
             "GET members/2",
             "GET accounts/3",
             "PUT members/5",
-            "DELETE members/5",
-            METRICS);
+            "DELETE members/5");
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{8,100}");
     private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&limit=(\\d{1,3}))?");
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
@@ -83,7 +113,8 @@ public final class MemberServer implements AutoCloseable {
         private final int status;
 
         RejectedException(int status, String message) {
-            super(message);
+            // No stack trace: a flood must be cheap to reject.
+            super(message, null, false, false);
             this.status = status;
         }
     }
@@ -105,6 +136,15 @@ public final class MemberServer implements AutoCloseable {
 
     private final @Nullable SearchClient search;
     private final HttpListener listener;
+    private final Readiness readiness;
+    private final ScheduledExecutorService prober =
+            Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("readiness"));
+    private final AtomicInteger inProgress = new AtomicInteger();
+    private volatile boolean stopping;
+    private volatile boolean accepting = true;
+
+    /** The last Host header that was allowed. Most requests repeat it, which saves the check. */
+    private volatile @Nullable String lastHost;
 
     /** Creates the server and starts listening. */
     public MemberServer(
@@ -115,7 +155,9 @@ public final class MemberServer implements AutoCloseable {
         this.bindings = bindings;
         this.stores = stores;
         this.relay = relay;
-        this.limits = new RateLimits(settings);
+        this.limits = new RateLimits(settings.traffic(), THREADS, Ticker.SYSTEM);
+        this.readiness = new Readiness(settings.shards().shards(), shards::ping, Ticker.SYSTEM);
+        RELOAD_SUCCESSFUL.set(1);
         this.search = settings.stores().search() == null
                 ? null
                 : new SearchClient(settings, settings.stores().search());
@@ -129,6 +171,7 @@ public final class MemberServer implements AutoCloseable {
                 // All clients may be behind one load balancer, so one address may use all connections.
                 new HttpListener.Capacity(THREADS, QUEUE_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS),
                 this::handle);
+        var unused = prober.scheduleWithFixedDelay(readiness::probe, 0, 1, TimeUnit.SECONDS);
     }
 
     /** The address at which the server listens. */
@@ -136,14 +179,62 @@ public final class MemberServer implements AutoCloseable {
         return settings.listen();
     }
 
+    /** Applies the callers, rate limits and log settings of the file. If it is invalid, logs why and changes nothing. */
+    public void reload(Path file) {
+        try {
+            MemberSettings changed = MemberSettings.read(file);
+            // An empty file is valid for a consumer, but here it would turn authentication off.
+            if (changed.groups().isEmpty()) {
+                throw new SettingsException(file + ": groups: missing (required by 'member serve')", null);
+            }
+            limits.apply(changed.traffic());
+            Logging.apply(changed.log());
+            RELOAD_SUCCESSFUL.set(1);
+            LOG.info(
+                    "Reloaded 'callers', 'rate-limits' and 'log' from {}; other settings need a restart. Callers: {}.",
+                    file,
+                    String.join(", ", changed.traffic().callers().keySet()));
+        } catch (SettingsException e) {
+            RELOAD_SUCCESSFUL.set(0);
+            LOG.error("The reload was rejected, and the previous settings stay in effect: {}", e.getMessage());
+        }
+    }
+
+    /**
+     * Prepares for {@link #close}: reports that the service is not ready, accepts requests for the shutdown delay, then
+     * rejects new ones with 503 and waits up to 20 s for those in progress.
+     */
+    public void drain() throws InterruptedException {
+        stopping = true;
+        LOG.info("Shutting down; new requests are accepted for another {} ms.", settings.shutdownDelayMillis());
+        TimeUnit.MILLISECONDS.sleep(settings.shutdownDelayMillis());
+        accepting = false;
+        awaitZero(inProgress::get, DRAIN_TIMEOUT_SECONDS);
+        int unfinished = inProgress.get();
+        if (unfinished > 0) {
+            LOG.warn("Aborting {} requests that did not finish within {} s.", unfinished, DRAIN_TIMEOUT_SECONDS);
+        }
+        // The last responses may not have been written yet. Clients disconnect once they have read them.
+        awaitZero(listener.limits()::connections, 1);
+    }
+
+    private static void awaitZero(IntSupplier count, long seconds) throws InterruptedException {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(seconds);
+        while (count.getAsInt() > 0 && System.nanoTime() - deadline < 0) {
+            TimeUnit.MILLISECONDS.sleep(10);
+        }
+    }
+
     private Reply handle(Request request) {
         long startNanos = System.nanoTime();
+        String rawPath = request.uri().getRawPath();
         List<String> path =
-                List.of(request.uri().getRawPath().replaceFirst("^/", "").split("/", -1));
+                List.of(rawPath.substring(rawPath.startsWith("/") ? 1 : 0).split("/", -1));
         String route = route(request.method(), path);
         Reply response;
         try {
-            response = dispatch(request, path, route);
+            checkHost(request.headers().get("Host"));
+            response = STATUS_ROUTES.contains(route) ? status(path.get(0)) : admit(request, path, route);
         } catch (RejectedException e) {
             response = jsonResponse(e.status, Map.of("error", String.valueOf(e.getMessage())));
         } catch (ShardException e) {
@@ -161,6 +252,10 @@ public final class MemberServer implements AutoCloseable {
         REQUEST_SECONDS
                 .labels(route, Integer.toString(response.status()))
                 .observe((System.nanoTime() - startNanos) / 1e9);
+        if (stopping) {
+            // Makes clients reconnect, and so find another instance.
+            response = response.with("Connection", "close");
+        }
         return RETRYABLE.contains(response.status()) ? response.with("Retry-After", "1") : response;
     }
 
@@ -175,31 +270,97 @@ public final class MemberServer implements AutoCloseable {
     /** Maps a request to one of a fixed set of routes. */
     private static String route(String method, List<String> path) {
         String route = method + " " + path.get(0) + "/" + path.size();
-        return ROUTES.contains(route) ? route : "unknown";
+        return ROUTES.contains(route) || STATUS_ROUTES.contains(route) ? route : "unknown";
     }
 
-    private Reply dispatch(Request request, List<String> path, String route)
-            throws RejectedException, ShardException, DerivedStoreException {
-        String untrustedHost = HostHeader.untrustedHost(request.headers().get("Host"), hosts);
+    private void checkHost(@Nullable String header) throws RejectedException {
+        if (Objects.equals(header, lastHost)) {
+            return;
+        }
+        String untrustedHost = HostHeader.untrustedHost(header, hosts);
         if (untrustedHost != null) {
             throw new RejectedException(
                     403,
                     "the request is for host '" + untrustedHost
                             + "' (must be an address, localhost, or one of 'allowed-hosts' in the service's settings)");
         }
-        if (route.equals(METRICS)) {
-            return new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry))
-                    .with(SOURCE, "service");
+        lastHost = header;
+    }
+
+    private Reply status(String page) {
+        String problem = stopping ? "the service is shutting down" : readiness.problem();
+        READY.set(problem == null ? 1 : 0);
+        Reply reply =
+                switch (page) {
+                    case "metrics" ->
+                        new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry));
+                    case "traffic" -> jsonResponse(200, Map.of("callers", limits.report()));
+                    default ->
+                        problem == null || page.equals("livez")
+                                ? jsonResponse(200, Map.of("status", "ok"))
+                                : jsonResponse(503, Map.of("error", problem));
+                };
+        return reply.with(SOURCE, "service");
+    }
+
+    /** Dispatches a request if it passes authentication and the rate limits. */
+    private Reply admit(Request request, List<String> path, String route)
+            throws RejectedException, ShardException, DerivedStoreException {
+        String authorization = request.headers().get("Authorization");
+        TrafficRules.Caller caller = limits.rules().authenticate(authorization);
+        if (caller == null) {
+            throw new RejectedException(
+                    401,
+                    "Authorization: " + (authorization == null ? "missing" : "unknown token")
+                            + " (must be 'Bearer TOKEN', with a token of one of the service's 'callers')");
         }
-        String caller = Objects.requireNonNullElse(request.headers().get("Caller"), "");
-        String subject = String.join(
-                "/", path.subList(1, Math.min(path.size(), path.get(0).equals("members") ? 2 : 3)));
-        String limitError = limits.check(caller, subject);
-        if (limitError != null) {
-            throw new RejectedException(429, limitError);
+        RateLimits.Rejection rejection = limits.tryAcquire(caller, subjects(path, route));
+        if (rejection != null) {
+            return jsonResponse(
+                    429, Map.of("error", rejection.message(), "rule", rejection.rule().label()));
         }
+        // Count first, so that drain() either waits for this request or has it rejected.
+        inProgress.incrementAndGet();
+        CallerContext.enter(caller);
+        try {
+            if (!accepting) {
+                throw new RejectedException(503, "the service is shutting down: retry on another instance");
+            }
+            CALLER_REQUESTS.labels(caller.name(), route).inc();
+            Reply reply = dispatch(request, path, route, caller.name());
+            readiness.onSuccess();
+            return reply;
+        } finally {
+            CallerContext.exit();
+            inProgress.decrementAndGet();
+            limits.release(caller);
+        }
+    }
+
+    /** The member and account of a request. They are decoded, so that another URL encoding does not evade their limit. */
+    private static List<?> subjects(List<String> path, String route) throws RejectedException {
         return switch (route) {
-            case "POST members/1" -> createMember(IdempotencyKeys.token(caller, idempotencyKey(request)));
+            case "GET members/2" -> List.of(parseId(path.get(1)));
+            case "GET accounts/3" -> List.of(account(path.get(1), path.get(2)));
+            case "PUT members/5", "DELETE members/5" ->
+                List.<Object>of(parseId(path.get(1)), account(path.get(3), path.get(4)));
+            default -> List.of();
+        };
+    }
+
+    /** The request's idempotency key in the scope of its caller. Clients without a token may name a scope of their own. */
+    private static String scopedKey(Request request, String caller) throws RejectedException {
+        // No configured name contains a space, so an anonymous client cannot enter an authenticated caller's scope.
+        String scope = caller.equals(TrafficRules.ANONYMOUS)
+                ? caller + " " + request.headers().get("Caller", "")
+                : caller;
+        return IdempotencyKeys.token(scope, idempotencyKey(request));
+    }
+
+    private Reply dispatch(Request request, List<String> path, String route, String caller)
+            throws RejectedException, ShardException, DerivedStoreException {
+        return switch (route) {
+            case "POST members/1" -> createMember(scopedKey(request, caller));
             case "GET members/1" -> searchByPlatform(caller, request.uri().getRawQuery());
             case "GET members/2" -> getMember(caller, parseId(path.get(1)), minVersion(request));
             case "GET accounts/3" -> account(account(path.get(1), path.get(2)));
@@ -210,8 +371,8 @@ public final class MemberServer implements AutoCloseable {
                     throw notFound(request);
                 }
                 BindResponse result = route.startsWith("PUT")
-                        ? bindings.bind(member, account, IdempotencyKeys.token(caller, idempotencyKey(request)))
-                        : bindings.unbind(member, account, IdempotencyKeys.token(caller, idempotencyKey(request)));
+                        ? bindings.bind(member, account, scopedKey(request, caller))
+                        : bindings.unbind(member, account, scopedKey(request, caller));
                 if (result.version() > 0) {
                     relay.onChanged(member);
                 }
@@ -434,6 +595,7 @@ public final class MemberServer implements AutoCloseable {
 
     @Override
     public void close() {
+        prober.shutdownNow();
         listener.close();
     }
 

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import org.haarbiter.common.http.HttpClientException;
@@ -17,6 +18,7 @@ import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.derived.SearchCluster;
 import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
 
@@ -30,17 +32,15 @@ public final class SearchClient {
     private static final int NOT_FOUND = 404;
     private static final int MAX_CONCURRENT = 40;
 
-    private final MemberSettings settings;
     private final MemberSettings.Search search;
     private final DnsResolver resolver;
     private final JsonHttpClient client;
 
-    /** The concurrency limit per name, so that a hung cluster cannot block all member requests. */
-    private final Map<HostPort, Semaphore> slotsByName = new ConcurrentHashMap<>();
+    /** The concurrency limit per caller, so that neither a hung cluster nor a flood blocks other requests. */
+    private final Map<String, Semaphore> slotsByCaller = new ConcurrentHashMap<>();
 
     /** Creates the search client; opens no connection yet. */
     public SearchClient(MemberSettings settings, MemberSettings.Search search) {
-        this.settings = settings;
         this.search = search;
         this.resolver = new DnsResolver(settings.access().dns());
         // All clusters share one account, because a name may resolve to any of them.
@@ -50,10 +50,8 @@ public final class SearchClient {
 
     private JsonNode request(String caller, String method, String path, String body)
             throws DerivedStoreException, HttpClientException {
-        MemberSettings.Caller callerSettings = settings.callers().get(caller);
-        HostPort name =
-                callerSettings == null || callerSettings.search() == null ? search.reads() : callerSettings.search();
-        Semaphore slots = slotsByName.computeIfAbsent(name, n -> new Semaphore(MAX_CONCURRENT));
+        HostPort name = Objects.requireNonNullElse(CallerContext.current().search(), search.reads());
+        Semaphore slots = slotsByCaller.computeIfAbsent(caller, key -> new Semaphore(MAX_CONCURRENT));
         if (!slots.tryAcquire()) {
             throw new DerivedStoreException(
                     name.host() + " is too slow: " + MAX_CONCURRENT + " requests are already in flight");

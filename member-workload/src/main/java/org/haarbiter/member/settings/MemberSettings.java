@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
  * @param groups the groups, by their names in this file; empty if only derived stores are updated
  * @param shards the map from each key to its group and schema
  * @param stores the derived stores
- * @param limits the rate limits
- * @param callers the callers, by the name that they send
+ * @param traffic the callers and their rate limits
+ * @param shutdownDelayMillis how long the service accepts requests after SIGTERM, while it reports that it is not ready
  * @param thresholds the thresholds above which an audit reports an anomaly
  * @param log the log level and format
  */
@@ -40,8 +40,8 @@ public record MemberSettings(
         Map<String, Group> groups,
         ShardMap shards,
         DerivedTargets stores,
-        Limits limits,
-        Map<String, Caller> callers,
+        TrafficRules traffic,
+        int shutdownDelayMillis,
         AnomalyThresholds thresholds,
         LogSettings log) {
     /**
@@ -82,7 +82,6 @@ public record MemberSettings(
     /** The name of the only stream, if there is not one per site. */
     public static final String STREAM = "stream";
 
-    private static final int MAX_RATE = 1_000_000;
     private static final HostPort UNUSED_ADDRESS = new HostPort("unused", 1);
     private static final Pattern RANGE = Pattern.compile("(\\d{1,4})-(\\d{1,4})");
     private static final Pattern SERIES = Pattern.compile("[A-Za-z0-9.-]{0,200}\\{}[A-Za-z0-9.-]{0,200}");
@@ -98,8 +97,8 @@ public record MemberSettings(
                 groups,
                 shards,
                 new DerivedTargets(stores.site(), stores.caches(), stores.search(), List.of()),
-                limits,
-                callers,
+                traffic,
+                shutdownDelayMillis,
                 thresholds,
                 log);
     }
@@ -155,23 +154,6 @@ public record MemberSettings(
      * @param name the stream's name in the outbox and in metrics: {@code stream}, or {@code stream-SITE}
      */
     public record Stream(String name, List<HostPort> nameServers, String topic, ClientSecurity security) {}
-
-    /**
-     * The rate limits, in requests a second.
-     *
-     * @param total the limit for all callers together
-     * @param otherCallers the limit for all callers that the settings don't name
-     * @param perSubject the limit for the same member or account
-     */
-    public record Limits(int total, int otherCallers, int perSubject) {}
-
-    /**
-     * The settings of one caller.
-     *
-     * @param rate requests a second
-     * @param search the address of the caller's dedicated search cluster; null to use the shared one
-     */
-    public record Caller(int rate, @Nullable HostPort search) {}
 
     /**
      * The thresholds above which an audit reports an anomaly.
@@ -269,14 +251,6 @@ public record MemberSettings(
                 "site",
                 site,
                 "must be one of " + String.join(", ", caches.keySet()) + ", which have caches");
-        TreeMap<String, Caller> callers = new TreeMap<>();
-        root.sectionMap("callers")
-                .forEach((name, section) -> callers.put(
-                        name,
-                        new Caller(
-                                section.intAt("rate", 1, MAX_RATE),
-                                section.has("search") ? section.hostPort("search") : null)));
-        SettingsSection limits = root.section("rate-limits");
         SettingsSection audit = root.section("audit");
         return new MemberSettings(
                 consumerOnly ? UNUSED_ADDRESS : root.hostPort("listen"),
@@ -296,11 +270,8 @@ public record MemberSettings(
                         Collections.unmodifiableMap(caches),
                         root.has("search") ? search(root.section("search")) : null,
                         streams(root, consumerOnly)),
-                new Limits(
-                        limits.intAt("total", 5_000, 1, MAX_RATE),
-                        limits.intAt("other-callers", 5_000, 1, MAX_RATE),
-                        limits.intAt("per-subject", 50, 1, MAX_RATE)),
-                Collections.unmodifiableMap(callers),
+                TrafficRules.read(root),
+                root.intAt("shutdown-delay-millis", 0, 0, 30_000),
                 new AnomalyThresholds(
                         audit.intAt("max-accounts", 10, 1, 1_000), audit.intAt("max-former-members", 2, 1, 1_000)),
                 LogSettings.read(root.section("log")));

@@ -22,6 +22,7 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.GroupPool.Step;
 import org.haarbiter.member.store.ShardSql.RowMapper;
@@ -46,8 +47,10 @@ final class ShardExecutor implements AutoCloseable {
     /** The maximum number of unavailable groups with a probe thread; enough for a whole site. */
     private static final int MAX_PROBED_GROUPS = 500;
 
-    /** The maximum number of requests queued for a slot. */
+    /** The maximum number of one caller's requests that are queued for the same slots. */
     private static final int MAX_QUEUED = 80;
+
+    private record QueueKey(Semaphore slots, String caller) {}
 
     /** The maximum number of concurrent replica reads, across all groups. Further reads go to the primaries. */
     private static final int MAX_REPLICA_READS = 40;
@@ -78,6 +81,7 @@ final class ShardExecutor implements AutoCloseable {
     private final ScheduledThreadPoolExecutor housekeeper =
             new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("pool-housekeeper"));
     private final Semaphore outageWaiters = new Semaphore(MAX_OUTAGE_WAITERS);
+    private final Map<QueueKey, Semaphore> queues = new ConcurrentHashMap<>();
     private final Semaphore probeSlots = new Semaphore(MAX_PROBED_GROUPS);
     private final Semaphore replicaReads = new Semaphore(MAX_REPLICA_READS);
     private final ScheduledThreadPoolExecutor evictor =
@@ -260,10 +264,13 @@ final class ShardExecutor implements AutoCloseable {
      * @param waitsForOutage whether the request already counts as waiting for an unavailable group
      */
     private boolean acquireSlot(GroupPool group, Semaphore slots, boolean waitsForOutage, long deadlineNanos) {
-        if (slots.tryAcquire()) {
+        // tryAcquire() alone ignores fairness, so a flood would overtake the queued requests.
+        if (!slots.hasQueuedThreads() && slots.tryAcquire()) {
             return true;
         }
-        if (slots.getQueueLength() >= MAX_QUEUED) {
+        Semaphore queue = queues.computeIfAbsent(
+                new QueueKey(slots, CallerContext.current().name()), key -> new Semaphore(MAX_QUEUED));
+        if (!queue.tryAcquire()) {
             return false;
         }
         boolean counted = false;
@@ -284,6 +291,7 @@ final class ShardExecutor implements AutoCloseable {
             Thread.currentThread().interrupt();
             return false;
         } finally {
+            queue.release();
             if (counted) {
                 outageWaiters.release();
             }

@@ -91,6 +91,11 @@ public final class ShardStore implements AutoCloseable {
      */
     public record MetadataShard(DataSource source, String schema) {}
 
+    /** Returns once the shard's primary has responded to a statement that does nothing. */
+    public void ping(Shard shard) throws ShardException {
+        Object unused = executor.autoCommit(shard, connection -> update(connection, shard, "DO 0"));
+    }
+
     /** The first shard. */
     public MetadataShard metadataShard() {
         Shard first = shards.shards().get(0);

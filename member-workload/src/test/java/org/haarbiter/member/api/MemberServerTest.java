@@ -21,6 +21,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.core.Bindings;
@@ -50,6 +53,7 @@ class MemberServerTest {
     private final HttpClient client = HttpClient.newHttpClient();
     private final List<AutoCloseable> resources = new ArrayList<>();
     private String url = "";
+    private Consumer<Path> reloader = file -> {};
 
     @BeforeEach
     void start() throws Exception {
@@ -71,7 +75,9 @@ class MemberServerTest {
         DerivedStores stores = new DerivedStores(settings);
         Bindings bindings = new Bindings(shards.bindings(), MemberServer::logUnfinished);
         OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, Map.of());
-        resources.addAll(List.of(shards, stores, relay, new MemberServer(settings, shards, bindings, stores, relay)));
+        MemberServer server = new MemberServer(settings, shards, bindings, stores, relay);
+        resources.addAll(List.of(shards, stores, relay, server));
+        reloader = server::reload;
         url = "http://" + listen;
     }
 
@@ -113,6 +119,74 @@ class MemberServerTest {
         assertBadRequest("?platform=", "GET", "/members?platform=");
     }
 
+    private void reload(String rules) throws IOException {
+        reloader.accept(Files.writeString(
+                directory.resolve("changed.yaml"), Files.readString(directory.resolve("member.yaml")) + rules));
+    }
+
+    private void writeTokens(String name, String tokens) throws IOException {
+        Files.setPosixFilePermissions(
+                Files.writeString(directory.resolve(name), tokens), PosixFilePermissions.fromString("rw-------"));
+    }
+
+    /** The request is invalid, so that it needs no shard. */
+    private boolean isAuthenticated(String... headers) {
+        int status = send("POST", "/members", headers).join().statusCode();
+        assertThat(status).isIn(400, 401);
+        return status == 400;
+    }
+
+    @Test
+    void tokensAreRequiredOnceCallersAreConfigured() throws IOException {
+        String callers = "callers: {orders: {token-file: a, rate: 100}}\n";
+        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders")).isTrue();
+        writeTokens("a", "old-token-of-orders\nnew-token-of-orders\n");
+        reload(callers);
+        assertThat(isAuthenticated("Caller", "orders")).isFalse();
+        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders")).isTrue();
+        assertThat(isAuthenticated("Authorization", "bearer new-token-of-orders")).isTrue();
+        assertThat(send("GET", "/livez").join().statusCode()).isEqualTo(200);
+        assertThat(send("GET", "/readyz").join().statusCode()).isEqualTo(503);
+
+        writeTokens("a", "new-token-of-orders");
+        reload(callers + "rate-limits: {anonymous: 100}");
+        assertThat(isAuthenticated()).isTrue();
+        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders")).isFalse();
+        assertThat(TrafficReport.fetch(HostPort.parse(URI.create(url).getAuthority())).toTable())
+                .containsPattern("(?m)^orders +100 +0 +\\d +\\d +2 +0$");
+    }
+
+    @Test
+    void invalidFileKeepsRules() throws IOException {
+        writeTokens("a", "the-token-of-orders");
+        writeTokens("short", "secret");
+        for (String callers : List.of(
+                "{",
+                "x: {token-file: missing, rate: 1}",
+                "x: {token-file: short, rate: 1}",
+                "x: {token-file: a, rate: 1, reserved: 2}",
+                "x: {token-file: a, rate: 5000, reserved: 5000}",
+                "x: {token-file: a, rate: 1}, z: {token-file: a, rate: 1}",
+                "anonymous: {token-file: a, rate: 1}")) {
+            reload("callers: {orders: {token-file: a, rate: 100}}");
+            reload("rate-limits: {anonymous: 100}\ncallers: {" + callers + "}");
+            assertThat(isAuthenticated()).as(callers).isFalse();
+        }
+        reloader.accept(Files.writeString(directory.resolve("changed.yaml"), "log: {level: info}"));
+        assertThat(isAuthenticated()).isFalse();
+        assertThat(send("GET", "/metrics").join().body()).contains("member_config_last_reload_successful 0");
+    }
+
+    /** No two requests have the same member or the same encoding of the account. */
+    @Test
+    void accountLimitCountsDecodedNamesOfBindings() throws IOException {
+        reload("rate-limits: {per-subject: 1}");
+        assertThat(IntStream.range(1, 50)
+                        .mapToObj(i -> "/members/" + i + "/accounts/wechat/" + "%61".repeat(i) + "a".repeat(50 - i))
+                        .anyMatch(path -> send("PUT", path).join().body().contains("\"rule\":\"subject\"")))
+                .isTrue();
+    }
+
     /** An empty ledger would pass the check regardless of what happened. */
     @Test
     void failedLoadKeepsLedgerAndInvalidLedgerIsRejected() throws IOException {
@@ -132,7 +206,6 @@ class MemberServerTest {
                 .isEqualTo(CommandLine.ExitCode.USAGE);
     }
 
-    /** The rate limiter stores each path, so 800 of these would exhaust the heap. */
     @Test
     void rejectsOversizedRequest() {
         assertThatThrownBy(() -> send("GET", "/members/" + "7".repeat(300_000)).join())

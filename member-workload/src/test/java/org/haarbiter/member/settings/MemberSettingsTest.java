@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import org.haarbiter.common.logging.LogFormat;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.MemberMain;
@@ -55,6 +56,10 @@ class MemberSettingsTest {
     @Test
     void seriesDefinesThousandGroups() throws Exception {
         writeCredentials("cache-credentials.yaml");
+        for (String caller : List.of("orders", "marketing")) {
+            writeCredentials(caller + ".token");
+            Files.writeString(directory.resolve(caller + ".token"), "the-token-of-" + caller);
+        }
         MemberSettings settings = read(Files.readString(Path.of("..", "conf", "member-fleet.yaml")));
         assertThat(settings.shards().shards())
                 .hasSize(1_000)
@@ -62,7 +67,7 @@ class MemberSettingsTest {
         assertThat(requireNonNull(settings.groups().get("042")).writes()).hasToString("members-042-rw.db.example:3306");
         assertThat(settings.sinks()).containsExactly(MemberSettings.STREAM);
         assertThat(requireNonNull(settings.stores().search()).clusters()).hasSize(3);
-        assertThat(requireNonNull(settings.callers().get("marketing")).search())
+        assertThat(requireNonNull(settings.traffic().callers().get("marketing")).search())
                 .hasToString("marketing.db.example:9200");
     }
 

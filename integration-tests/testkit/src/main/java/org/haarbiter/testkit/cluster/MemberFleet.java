@@ -330,8 +330,10 @@ public final class MemberFleet implements AutoCloseable {
             text.append("""
                         %s: {nodes: ["%s"]}
                     callers:
-                      %s: {rate: %d, search: "%s"}
-                    """.formatted(MARKET, market.address(), MARKET, MARKET_RATE, market.address()));
+                      %s: {rate: %d, search: "%s", token-file: "%s"}
+                      orders: {rate: 1000, reserved: 500, token-file: "%s"}
+                    rate-limits: {anonymous: 4000}
+                    """.formatted(MARKET, market.address(), MARKET, MARKET_RATE, market.address(), SearchClients.writeTokenFile(workDir, MARKET), SearchClients.writeTokenFile(workDir, "orders")));
         }
         return text.toString();
     }

@@ -1,9 +1,14 @@
 package org.haarbiter.testkit.cluster;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -31,9 +36,29 @@ public final class SearchClients implements AutoCloseable {
         this.caller = caller;
         HttpRequest search = HttpRequest.newBuilder(URI.create(url + "/members?platform=p1&limit=20"))
                 .timeout(Duration.ofSeconds(5))
-                .header("Caller", caller)
+                .header("Authorization", "Bearer " + token(caller))
                 .build();
         var unused = scheduler.scheduleAtFixedRate(() -> send(search), 0, 1_000_000 / rate, TimeUnit.MICROSECONDS);
+    }
+
+    /**
+     * Writes a caller's token to a file that only its owner can read, and returns the file's absolute path.
+     *
+     * @throws UncheckedIOException if the directory is not writable
+     */
+    public static Path writeTokenFile(Path directory, String caller) {
+        try {
+            Path file = Files.writeString(directory.resolve(caller + ".token"), token(caller));
+            return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"))
+                    .toAbsolutePath();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** A caller's token in tests and demos. */
+    public static String token(String caller) {
+        return "demo-token-of-caller-" + caller;
     }
 
     private void send(HttpRequest search) {
