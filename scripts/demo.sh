@@ -9,7 +9,7 @@ usage() {
   cat <<'EOF'
 usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kill|hang|partition|switchover]
                        [--wait REPLICAS] [--json] [--keep]
-       scripts/demo.sh --workload member [--fault kill|hang|partition|site|redis|broker|elasticsearch] [--keep]
+       scripts/demo.sh --workload member [--light] [--fault kill|hang|partition|site|redis|broker|elasticsearch] [--json] [--keep]
 
   --engine ENGINE    mysql (default), mariadb, redis or elasticsearch. With elasticsearch, each member is a cluster.
   --fault FAULT      kill (SIGKILL; default), hang (SIGSTOP), partition (isolates the primary's host; needs root), or
@@ -20,7 +20,8 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
   --workload member  Run the member service instead of a plain client, with a cache in each of two sites, two search clusters
                      and RocketMQ (docs/tutorials/member-service.md). At the end, its clients' ledger is compared with all
                      servers. Adds the faults redis, broker and elasticsearch, which kill the active server of that kind,
-                     and site, which isolates a whole site (needs root).
+                     and site, which runs the service in two data centres and isolates one (needs root).
+  --light            With --workload member: one MySQL group, without caches, search or brokers. For kill, hang and partition.
   --keep             Leave everything running until Ctrl-C, so that you can try hactl.
 
 The demo uses the default timing profile, but no cooldown between failovers, so that you can fail one primary after another.
@@ -30,6 +31,7 @@ EOF
 engine=mysql
 servers=(bind)
 program=Demo
+light=false
 arguments=()
 while [ $# -gt 0 ]; do
   case $1 in
@@ -41,10 +43,10 @@ while [ $# -gt 0 ]; do
       ;;
     --workload)
       [ "${2:-}" = member ] || die "--workload ${2:-}: must be member"
-      servers+=(redis elasticsearch rocketmq)
       program=MemberDemo
       shift
       ;;
+    --light) light=true ;;
     --json | --keep) arguments+=("$1") ;;
     -h | --help)
       usage
@@ -55,6 +57,12 @@ while [ $# -gt 0 ]; do
   shift
 done
 case $engine in mysql | mariadb | redis | elasticsearch) ;; *) die "--engine $engine: must be mysql, mariadb, redis or elasticsearch" ;; esac
+if $light; then
+  [ "$program" = MemberDemo ] || die "--light needs --workload member"
+  arguments+=(--light)
+elif [ "$program" = MemberDemo ]; then
+  servers+=(redis elasticsearch rocketmq)
+fi
 
 need_build_tools
 say "installing missing servers"

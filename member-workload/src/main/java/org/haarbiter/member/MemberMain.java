@@ -54,6 +54,7 @@ import org.haarbiter.member.load.LedgerEntry;
 import org.haarbiter.member.load.LoadGenerator;
 import org.haarbiter.member.load.LookupChecker;
 import org.haarbiter.member.load.OutageReport;
+import org.haarbiter.member.load.Verification;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.member.stream.RocketMqTopics;
@@ -543,12 +544,11 @@ public final class MemberMain implements Runnable {
                     new ConsistencyAudit(settings, shards, bindings, stores),
                     Duration.ofSeconds(waitSeconds));
             LookupChecker.Result lookups = LookupChecker.check(ledger, entries, 5_000, 600_000);
-            print(new Verification(result, lookups), result + System.lineSeparator() + lookups);
-            return result.passed() && lookups.passed() ? 0 : EXIT_FAILED;
+            Verification verification = new Verification(result, lookups);
+            print(verification, verification.toString());
+            return verification.passed() ? 0 : EXIT_FAILED;
         });
     }
-
-    private record Verification(LedgerChecker bindings, LookupChecker.Result lookups) {}
 
     private void requireLedger(Path ledger) {
         if (!Files.isRegularFile(ledger)) {

@@ -1,19 +1,29 @@
 package org.haarbiter.demo;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.sql.SQLException;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import org.haarbiter.member.load.LedgerChecker;
+import org.haarbiter.member.load.LoadGenerator;
+import org.haarbiter.member.load.Verification;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.MemberFleet;
+import org.haarbiter.testkit.cluster.MemberSiteLoss;
 import org.haarbiter.testkit.cluster.SearchClients;
-import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +38,7 @@ import picocli.CommandLine.Option;
         description = "Injects a fault under the member service, and verifies the responses that its clients received.")
 public final class MemberDemo implements Callable<Integer> {
     private static final int SECONDS = 20;
-    private static final String LOST_SITE = "south";
+    private static final ObjectMapper JSON = new ObjectMapper();
 
     /** Searches per second by the caller "orders". */
     private static final int ORDERS_RATE = 2;
@@ -45,10 +55,7 @@ public final class MemberDemo implements Callable<Integer> {
         HANG,
         /** Partitions the host of the member database's primary from all other hosts. Requires root. */
         PARTITION,
-        /**
-         * Partitions the site that hosts the member database's primary, a master, a cache and a search cluster.
-         * Requires root.
-         */
+        /** Partitions one of two data centres; see {@link MemberSiteLoss}. Requires root. */
         SITE,
         /** SIGKILL of the primary of the cache that the service reads. */
         REDIS,
@@ -68,6 +75,14 @@ public final class MemberDemo implements Callable<Integer> {
     @Option(names = "--keep", description = "leave everything running until Ctrl-C")
     private boolean keep;
 
+    @Option(names = "--light", description = "one MySQL group, without caches, search or brokers")
+    private boolean light;
+
+    @Option(names = "--json", description = "print the results as one JSON object on the last line")
+    private boolean json;
+
+    private final Map<String, Object> results = new LinkedHashMap<>();
+
     /** Parses a fault name. */
     static final class TargetConverter implements CommandLine.ITypeConverter<Target> {
         @Override
@@ -83,20 +98,43 @@ public final class MemberDemo implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
-        Demo.log("work directory: " + workDir);
-        Demo.log(
-                "starting BIND, 3 masters, 2 groups of 3 MySQL servers for the members, 3 Redis servers in each of two sites, 2 Elasticsearch"
-                        + " clusters, an agent beside each, RocketMQ with 2 brokers, and the service (takes two to three minutes on two cores)");
-        int exitCode;
+        String faultName = fault.name().toLowerCase(Locale.ROOT);
+        if (light && !Set.of(Target.KILL, Target.HANG, Target.PARTITION).contains(fault)) {
+            System.err.println("--fault " + faultName + ": must be kill, hang or partition with --light");
+            return CommandLine.ExitCode.USAGE;
+        }
         TestClusterSpec.Layout layout = switch (fault) {
             case PARTITION -> TestClusterSpec.Layout.SEPARATE_HOSTS;
             case SITE -> TestClusterSpec.Layout.SITES;
             default -> TestClusterSpec.Layout.ONE_MACHINE;
         };
-        MemberFleet.Stores stores =
-                fault == Target.ELASTICSEARCH ? MemberFleet.Stores.WITH_MARKET : MemberFleet.Stores.DEFAULTS;
+        if (layout != TestClusterSpec.Layout.ONE_MACHINE
+                && VirtualNetwork.unavailableReason().isPresent()) {
+            System.err.println("--fault " + faultName + ": " + VirtualNetwork.unavailableReason().get());
+            return 1;
+        }
+        MemberFleet.Stores stores = switch (fault) {
+            case ELASTICSEARCH -> MemberFleet.Stores.WITH_MARKET;
+            case SITE -> MemberFleet.Stores.TWO_CENTRES;
+            default -> light ? MemberFleet.Stores.NONE : MemberFleet.Stores.DEFAULTS;
+        };
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
+        Demo.log("work directory: " + workDir);
+        Demo.log(
+                light
+                        ? "starting BIND, 3 masters, 3 MySQL servers with an agent beside each, and the service"
+                        : "starting BIND, 3 masters, 2 groups of 3 MySQL servers, 2 groups of 3 Redis servers,"
+                                + " 2 Elasticsearch clusters, an agent beside each, and"
+                                + (fault == Target.SITE ? " in each of two centres" : "")
+                                + " RocketMQ, a consumer and the service (takes minutes; --light is faster)");
+        results.put("workload", "member");
+        results.put("fault", faultName);
+        results.put("profile", "normal");
+        results.put("light", light);
+        long startNanos = System.nanoTime();
+        int exitCode;
         try (MemberFleet fleet = new MemberFleet(workDir, layout, stores, Demo::log)) {
+            results.put("startup_ms", TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos));
             exitCode = run(fleet, workDir.resolve("ledger").toString());
         } catch (IOException | SQLException | RuntimeException e) {
             exitCode = Demo.reportFailure(e);
@@ -114,12 +152,6 @@ public final class MemberDemo implements Callable<Integer> {
             Demo.log("kill -9 of the master broker");
             broker.kill9();
             return "the broker";
-        }
-        if (fault == Target.SITE) {
-            String primary = fleet.primary().name();
-            Demo.log("site " + LOST_SITE + " is partitioned, including " + primary);
-            fleet.cutSite(LOST_SITE);
-            return "site " + LOST_SITE + " with " + primary;
         }
         DatabaseServer victim = switch (fault) {
             case REDIS -> fleet.cachePrimary("north");
@@ -142,17 +174,42 @@ public final class MemberDemo implements Callable<Integer> {
 
     private int run(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
         fleet.warmUp();
-        if (fault == Target.SITE) {
-            Demo.log("move the primary to the site that will be lost");
-            fleet.movePrimaryTo(LOST_SITE);
-        }
         fleet.cluster().api().awaitStable();
         HactlRunner.run(fleet.cluster(), "status");
+        Demo.log("each second, clients send " + MemberFleet.RATE + " writes, " + 2 * MemberFleet.RATE
+                + " reads by ID and as many lookups by account to " + fleet.url());
+        boolean passed = fault == Target.SITE ? loseSite(fleet, ledger) : failServer(fleet, ledger);
+        results.put("passed", passed);
+        if (json) {
+            System.out.println(JSON.writeValueAsString(results));
+        }
+        if (keep) {
+            keepRunning(fleet);
+        }
+        return passed ? 0 : 1;
+    }
+
+    private boolean loseSite(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
+        MemberSiteLoss.Result loss = MemberSiteLoss.run(fleet, ledger, Demo::log);
+        LoadGenerator.Summary returned = parse(loss.returnedLoad(), LoadGenerator.Summary.class);
+        boolean passed = report(fleet, ledger, "the south", loss.load(), loss.verification());
+        Demo.log(String.format(
+                "the north bound again after %,d ms, a bare database client wrote after %,d ms; %,d remote reads",
+                loss.serviceMillis(), loss.directMillis(), loss.remoteReads()));
+        Demo.log(String.format(
+                "the south after its return: %,d bindings acknowledged, %,d of %,d reads from its cache",
+                returned.acknowledged(), returned.reads().fromCache(), returned.reads().latency().count()));
+        results.put("first_binding_ms", loss.serviceMillis());
+        results.put("first_direct_write_ms", loss.directMillis());
+        results.put("remote_reads", loss.remoteReads());
+        results.put("old_primary_rebuilt", loss.rebuilt());
+        return passed && loss.returnedLoad().exitCode() == 0;
+    }
+
+    private boolean failServer(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
         // Look up the master broker first: under load, the lookup would take as long as the load itself.
         ChildProcess broker = fault == Target.BROKER ? fleet.brokers().awaitMaster() : null;
-        Demo.log("clients bind " + MemberFleet.RATE + " accounts a second and read twice as many members, for "
-                + SECONDS + " s, at " + fleet.url());
-        CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(() -> fleet.runLoad(SECONDS, ledger));
+        CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(() -> fleet.runLoad(fleet.url(), MemberFleet.RATE, 2, SECONDS, ledger, "-o", "json"));
         String victim;
         CommandOutput loadOutput;
         if (fault == Target.ELASTICSEARCH) {
@@ -171,17 +228,7 @@ public final class MemberDemo implements Callable<Integer> {
             victim = injectFault(fleet, broker);
             loadOutput = load.join();
         }
-        Demo.log("the clients: " + loadOutput.combined().strip());
-        String group = switch (fault) {
-            case KILL, HANG, PARTITION, SITE -> TestCluster.GROUP;
-            case REDIS -> "cache-north";
-            case ELASTICSEARCH -> MemberFleet.SEARCH;
-            case BROKER -> "";
-        };
-        if (!group.isEmpty()) {
-            HactlRunner.run(fleet.cluster(), "log", group, "--limit", "1");
-        }
-        if (fault == Target.PARTITION || fault == Target.SITE) {
+        if (fault == Target.PARTITION) {
             Demo.log("the partition is healed");
             fleet.cluster().topology().network().healAll();
         }
@@ -189,26 +236,56 @@ public final class MemberDemo implements Callable<Integer> {
             Demo.log(victim + " is restarted, and catches up from the stream");
             fleet.restartCluster(victim);
         }
-        CommandOutput verification = fleet.runCommand("verify", "--wait", "60", "--ledger", ledger);
-        Demo.log(victim + " failed: " + verification.combined().strip());
-        if (keep) {
-            String hostPrefix =
-                    String.join(" ", fleet.cluster().topology().clientHost().commandPrefix());
-            Demo.log("everything is left running. Open " + Demo.consoleUrl(fleet.cluster())
-                    + (hostPrefix.isEmpty() ? "" : " in a browser started from the shell below")
-                    + ", or try, in another terminal:");
-            if (!hostPrefix.isEmpty()) {
-                System.out.println(
-                        "      " + hostPrefix + " bash   # where the service and the masters can be reached");
-            }
-            System.out.println(
-                    "      export HA_MASTERS=" + fleet.cluster().api().addresses());
-            System.out.println("      scripts/hactl status");
-            System.out.println("      scripts/member load --url " + fleet.url() + " --ledger ledger");
-            System.out.println("      scripts/member --config " + fleet.settings() + " verify --ledger ledger");
-            Demo.log("press Ctrl-C to stop");
-            new CountDownLatch(1).await();
+        CommandOutput verification = fleet.runCommand("verify", "--wait", "60", "--ledger", ledger, "-o", "json");
+        return report(fleet, ledger, victim, loadOutput, verification);
+    }
+
+    /** Prints and records the results, and returns true if every command succeeded. */
+    private boolean report(MemberFleet fleet, String ledger, String victim, CommandOutput load, CommandOutput verify)
+            throws IOException, InterruptedException {
+        LoadGenerator.Summary summary = parse(load, LoadGenerator.Summary.class);
+        Demo.log("the clients: " + summary.message());
+        CommandOutput outages = fleet.runCommand("report", "--ledger", ledger);
+        Demo.log("member report: " + outages.combined().strip());
+        Verification verification = parse(verify, Verification.class);
+        Demo.log(victim + " failed: " + verification);
+        LedgerChecker bindings = verification.bindings();
+        results.put("outage_ms", bindings.longestGapMillis().values().stream().reduce(0L, Math::max));
+        results.put("acked", bindings.acknowledged());
+        results.put("lost", bindings.lost());
+        results.put("duplicate_bindings", bindings.duplicateBindings());
+        results.put("failed_reads", summary.reads().failed());
+        results.put("failed_lookups", summary.lookups().failed());
+        results.put("failed_lookups_of_bound_accounts", verification.lookups().failedWhileBound());
+        results.put("wrong_lookups", verification.lookups().wrong());
+        results.put("too_stale_lookups", verification.lookups().tooStale());
+        return load.exitCode() == 0 && verify.exitCode() == 0 && outages.exitCode() == 0;
+    }
+
+    private static <T> T parse(CommandOutput output, Class<T> type) throws IOException {
+        if (output.out().isBlank()) {
+            throw new IOException(output.err());
         }
-        return loadOutput.exitCode() == 0 && verification.exitCode() == 0 ? 0 : 1;
+        return JSON.readValue(output.out(), type);
+    }
+
+    private static void keepRunning(MemberFleet fleet) throws InterruptedException {
+        String hostPrefix =
+                String.join(" ", fleet.cluster().topology().clientHost().commandPrefix());
+        Demo.log("everything is left running. Open " + Demo.consoleUrl(fleet.cluster())
+                + (hostPrefix.isEmpty() ? "" : " in a browser started from the shell below")
+                + ", or try, in another terminal:");
+        if (!hostPrefix.isEmpty()) {
+            System.out.println(
+                    "      " + hostPrefix + " bash   # where the service and the masters can be reached");
+        }
+        System.out.println(
+                "      export HA_MASTERS=" + fleet.cluster().api().addresses());
+        System.out.println("      scripts/hactl status");
+        System.out.println("      scripts/member load --url " + fleet.url() + " --ledger ledger");
+        System.out.println("      scripts/member --config " + fleet.settings() + " verify --ledger ledger");
+        System.out.println("      scripts/member report --ledger ledger");
+        Demo.log("press Ctrl-C to stop");
+        new CountDownLatch(1).await();
     }
 }

@@ -1,7 +1,6 @@
 package org.haarbiter.testkit;
 
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -14,11 +13,10 @@ import org.haarbiter.common.model.HostPort;
 
 /**
  * A RocketMQ deployment with a name server, an embedded controller and two brokers. The controller elects the master
- * broker, and a message is acknowledged once all in-sync brokers have it. All processes and clients run on one host.
+ * broker, and a message is acknowledged once all in-sync brokers have it. All processes run on one host.
  * Thread-safe.
  */
 public final class RocketMq implements AutoCloseable {
-    private static final String ADDRESS = "127.0.0.1";
     private static final int NAME_SERVER_PORT = 19_876;
     private static final int CONTROLLER_PORT = 19_878;
     private static final int FIRST_BROKER_PORT = 19_911;
@@ -29,12 +27,19 @@ public final class RocketMq implements AutoCloseable {
 
     private final Path workDir;
     private final Host host;
+    private final String address;
     private final Path libraries;
     private final ChildProcess nameServerProcess;
     private final List<ChildProcess> brokers = new ArrayList<>();
 
     /** Prepares RocketMQ without starting anything. All files go into the given directory. */
     public RocketMq(Path workDir, Host host) throws IOException {
+        this(workDir, host, "127.0.0.1");
+    }
+
+    /** The same, for clients on other hosts, which reach the servers at this IP address. */
+    public RocketMq(Path workDir, Host host, String address) throws IOException {
+        this.address = address;
         this.workDir = Files.createDirectories(workDir);
         this.host = host;
         this.libraries = ServerBinaries.rocketMq();
@@ -48,7 +53,7 @@ public final class RocketMq implements AutoCloseable {
                 scanNotActiveBrokerInterval=500
                 enableElectUncleanMaster=false
                 """.formatted(
-                        NAME_SERVER_PORT, ADDRESS, CONTROLLER_PORT, workDir.resolve("controller")));
+                        NAME_SERVER_PORT, address, CONTROLLER_PORT, workDir.resolve("controller")));
         this.nameServerProcess = process(
                 "names", 96, 64, "org.apache.rocketmq.namesrv.NamesrvStartup", "-c", workDir.resolve("names.conf"));
         for (int i = 1; i <= BROKERS; i++) {
@@ -81,12 +86,12 @@ public final class RocketMq implements AutoCloseable {
                     timerWheelEnable=false
                     diskMaxUsedSpaceRatio=95
                     """.formatted(
-                            ADDRESS,
+                            address,
                             NAME_SERVER_PORT,
-                            ADDRESS,
+                            address,
                             CONTROLLER_PORT,
-                            ADDRESS,
-                            ADDRESS,
+                            address,
+                            address,
                             port,
                             port + 5,
                             store,
@@ -151,7 +156,7 @@ public final class RocketMq implements AutoCloseable {
                 .ignoreExceptions()
                 .until(() -> host.call(() -> {
                     try (Socket socket = new Socket()) {
-                        socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 500);
+                        socket.connect(new InetSocketAddress(address, port), 500);
                         return true;
                     }
                 }));
@@ -159,7 +164,7 @@ public final class RocketMq implements AutoCloseable {
 
     /** Returns the name server's address, which clients use to discover brokers. */
     public HostPort nameServer() {
-        return new HostPort(ADDRESS, NAME_SERVER_PORT);
+        return new HostPort(address, NAME_SERVER_PORT);
     }
 
     /** Creates a topic with the command documented in docs/how-to/elasticsearch.md. */
@@ -181,7 +186,7 @@ public final class RocketMq implements AutoCloseable {
         String output = Polling.await("RocketMQ has a master broker", TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .until(
-                        () -> admin("getSyncStateSet", "-a", ADDRESS + ":" + CONTROLLER_PORT, "-b", "broker-a"),
+                        () -> admin("getSyncStateSet", "-a", address + ":" + CONTROLLER_PORT, "-b", "broker-a"),
                         MASTER.asPredicate());
         String port = MASTER.matcher(output).results().findFirst().orElseThrow().group(1);
         return brokers.get((Integer.parseInt(port) - FIRST_BROKER_PORT) / PORTS_PER_BROKER);

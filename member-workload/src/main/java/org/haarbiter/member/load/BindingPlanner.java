@@ -1,8 +1,9 @@
 package org.haarbiter.member.load;
 
 import java.util.ArrayDeque;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +37,7 @@ final class BindingPlanner {
     private final Random random;
     private final Queue<Write> bound = new ArrayDeque<>();
     private final Queue<Write> freed = new ArrayDeque<>();
-    private final String[] recentAccounts = new String[LOOKUP_ACCOUNTS];
+    private final List<String> recentAccounts = new ArrayList<>();
     private @Nullable Write previous;
     private long count;
 
@@ -45,7 +46,6 @@ final class BindingPlanner {
         this.runId = runId;
         this.members = members;
         this.random = random;
-        Arrays.setAll(recentAccounts, i -> "p0/never-bound-" + runId + "-" + i);
     }
 
     synchronized Write nextWrite() {
@@ -63,7 +63,6 @@ final class BindingPlanner {
         } else {
             next = bind(random.nextInt(members.size()), "p" + random.nextInt(PLATFORMS), "a-" + key, key, false);
         }
-        recentAccounts[(int) (count % LOOKUP_ACCOUNTS)] = next.accountPath();
         count++;
         previous = next;
         return next;
@@ -75,6 +74,10 @@ final class BindingPlanner {
     }
 
     synchronized void onAcknowledged(Write write) {
+        recentAccounts.add(write.accountPath());
+        if (recentAccounts.size() > LOOKUP_ACCOUNTS) {
+            recentAccounts.remove(0);
+        }
         if (!write.bind()) {
             freed.add(write);
         } else if (!write.rebind()) {
@@ -90,8 +93,10 @@ final class BindingPlanner {
         return members.get(random.nextInt(members.size()));
     }
 
-    /** Returns {@code PLATFORM/ACCOUNT}. */
+    /** Returns {@code PLATFORM/ACCOUNT}. One lookup in ten races with the latest write, which must exist. */
     synchronized String accountToLookUp() {
-        return recentAccounts[random.nextInt(LOOKUP_ACCOUNTS)];
+        return recentAccounts.isEmpty() || random.nextInt(10) == 0
+                ? Objects.requireNonNull(previous).accountPath()
+                : recentAccounts.get(random.nextInt(recentAccounts.size()));
     }
 }

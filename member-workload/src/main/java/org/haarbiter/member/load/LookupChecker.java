@@ -23,9 +23,11 @@ public final class LookupChecker {
      * @param checked the lookups that returned a member or 404
      * @param wrong the lookups that returned a member that had never had the account
      * @param tooStale the lookups whose result was older than the response declared, or than the request allowed
+     * @param failedWhileBound the failed lookups of bound accounts that any source could have served. This measures
+     *     availability and is no violation
      * @param examples descriptions of the first violations
      */
-    public record Result(int checked, int wrong, int tooStale, List<String> examples) {
+    public record Result(int checked, int wrong, int tooStale, int failedWhileBound, List<String> examples) {
         /** Whether no violation was found. */
         public boolean passed() {
             return wrong == 0 && tooStale == 0;
@@ -35,13 +37,20 @@ public final class LookupChecker {
         public String toString() {
             StringBuilder text = new StringBuilder(
                     String.format("%,d lookups by account, %,d wrong, %,d too stale", checked, wrong, tooStale));
+            if (failedWhileBound > 0) {
+                text.append(String.format("; %,d lookups of bound accounts failed", failedWhileBound));
+            }
             examples.forEach(example -> text.append("\n    ").append(example));
             return text.toString();
         }
     }
 
     /** A member may have had the account from bindDue to unbindAcked, and had it from bindAcked to unbindDue. */
-    private record Ownership(long member, long bindDue, long bindAcked, long unbindDue, long unbindAcked) {}
+    private record Ownership(long member, long bindDue, long bindAcked, long unbindDue, long unbindAcked) {
+        boolean covers(long fromMillis, long toMillis) {
+            return bindAcked < fromMillis && unbindDue > toMillis;
+        }
+    }
 
     private final Map<String, List<Ownership>> ownershipsByAccount = new HashMap<>();
     private final List<String> examples = new ArrayList<>();
@@ -50,6 +59,7 @@ public final class LookupChecker {
     private int checked;
     private int wrong;
     private int tooStale;
+    private int failedWhileBound;
 
     LookupChecker(List<LedgerEntry> entries, long maxStalenessMillis, long outageStalenessMillis) {
         this.maxStalenessMillis = maxStalenessMillis;
@@ -88,16 +98,19 @@ public final class LookupChecker {
 
     void add(Exchange lookup) {
         boolean primary = lookup.request() == Exchange.Kind.PRIMARY_LOOKUP;
-        boolean found = lookup.status().equals("200");
-        if ((!primary && lookup.request() != Exchange.Kind.LOOKUP)
-                || (!found && !lookup.status().equals("404"))) {
+        if (!primary && lookup.request() != Exchange.Kind.LOOKUP) {
             return;
         }
-        checked++;
         long allowedMillis = primary ? 0 : lookup.degraded() ? outageStalenessMillis : maxStalenessMillis;
         long from = lookup.dueMillis() - lookup.stalenessMillis();
         long to = lookup.respondedMillis();
         List<Ownership> all = ownershipsByAccount.getOrDefault(lookup.account(), List.of());
+        boolean found = lookup.status().equals("200");
+        if (!found && !lookup.status().equals("404")) {
+            failedWhileBound += !primary && all.stream().anyMatch(item -> item.covers(from, to)) ? 1 : 0;
+            return;
+        }
+        checked++;
         Ownership returned = all.stream()
                 .filter(item -> item.member() == lookup.member() && item.bindDue() <= to)
                 .findFirst()
@@ -112,7 +125,7 @@ public final class LookupChecker {
             tooStale++;
             describe(lookup, "it was unbound " + (lookup.dueMillis() - returned.unbindAcked()) + " ms earlier");
         } else if (all.stream()
-                .anyMatch(item -> item.member() != lookup.member() && item.bindAcked() < from && item.unbindDue() > to)) {
+                .anyMatch(item -> item.member() != lookup.member() && item.covers(from, to))) {
             tooStale++;
             describe(lookup, "the account was bound" + (found ? " to another member" : "") + " all that time");
         }
@@ -127,6 +140,6 @@ public final class LookupChecker {
     }
 
     Result result() {
-        return new Result(checked, wrong, tooStale, List.copyOf(examples));
+        return new Result(checked, wrong, tooStale, failedWhileBound, List.copyOf(examples));
     }
 }

@@ -58,6 +58,15 @@ class LookupCheckerTest {
     }
 
     @ParameterizedTest
+    @CsvSource({"LOOKUP, 3000, 1", "LOOKUP, 5500, 0", "PRIMARY_LOOKUP, 3000, 0"})
+    void countsFailedLookupsOfBoundAccounts(Exchange.Kind kind, long due, int expected) {
+        LookupChecker checker = new LookupChecker(HISTORY, BOUND_MILLIS, BOUND_MILLIS);
+        checker.add(new Exchange(kind, due, due + 10, "503", "app/anna", 0, 0, false));
+
+        assertThat(checker.result().failedWhileBound()).isEqualTo(expected);
+    }
+
+    @ParameterizedTest
     @CsvSource({"LOOKUP, 4000, true", "LOOKUP, 4001, false", "LOOKUP, 2500, false", "PRIMARY_LOOKUP, 4000, false"})
     void degradedResponseHasItsOwnBound(Exchange.Kind kind, long staleness, boolean valid) {
         LookupChecker checker = new LookupChecker(HISTORY, BOUND_MILLIS, 2 * BOUND_MILLIS);

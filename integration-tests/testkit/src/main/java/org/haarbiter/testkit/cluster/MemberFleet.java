@@ -1,6 +1,10 @@
 package org.haarbiter.testkit.cluster;
 
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.URLConnection;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -20,9 +24,12 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.ElasticsearchCluster;
+import org.haarbiter.testkit.ElasticsearchNode;
+import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.RocketMq;
@@ -34,17 +41,20 @@ import org.jspecify.annotations.Nullable;
 /**
  * A complete deployment of the member service on this machine. The arbiter manages two MySQL groups with the member
  * data, a Redis group in each of two data centres, and a group of two Elasticsearch clusters. A consumer feeds these
- * derived stores from RocketMQ. Not thread-safe.
+ * derived stores from RocketMQ. With two centres, accessors refer to the north. Not thread-safe.
  */
 public final class MemberFleet implements AutoCloseable {
     /** The number of servers in each group. */
     static final int SERVERS = 3;
 
     /**
-     * The second MySQL group. It holds the other half of the shards, so half of the bindings involve both groups. No
-     * faults are injected into it.
+     * The second MySQL group. It holds the other half of the shards, so half of the bindings involve both groups. Its
+     * primary never fails.
      */
     static final String SECOND_GROUP = "members-b";
+
+    /** The endpoint group of the services in both data centres. */
+    static final String ENDPOINT_GROUP = "member-api";
 
     /** The group of search clusters. */
     public static final String SEARCH = "search";
@@ -69,11 +79,16 @@ public final class MemberFleet implements AutoCloseable {
          */
         DEFAULTS,
         /** The default stores, plus the {@link #MARKET} cluster. */
-        WITH_MARKET
+        WITH_MARKET,
+        /**
+         * The default stores, with a service, a consumer and a stream in each data centre, behind an endpoint group.
+         * Needs the multi-site layout.
+         */
+        TWO_CENTRES
     }
 
     private static final int SHARDS = 16;
-    private static final String SERVICE_ADDRESS = "127.0.0.1:18080";
+    private static final int SERVICE_PORT = 18_080;
     private static final String PASSWORD = "secret-member";
     private static final String INDEX = "members-1";
     private static final String ALIAS = "members";
@@ -101,10 +116,8 @@ public final class MemberFleet implements AutoCloseable {
     private final Stores stores;
     private final TestCluster cluster;
     private final Map<String, ReplicatedGroup<? extends DatabaseServer>> caches = new TreeMap<>();
-    private final Path settings;
-    private final ChildProcess service;
-    private final ChildProcess consumer;
-    private @Nullable RocketMq brokers;
+    private final List<MemberCentre> centres;
+    private final Map<String, RocketMq> brokers = new TreeMap<>();
     private List<ElasticsearchCluster> clusters = List.of();
     private @Nullable ElasticsearchCluster market;
 
@@ -112,14 +125,13 @@ public final class MemberFleet implements AutoCloseable {
      * Starts the fleet in an empty directory, and waits until every group is healthy and the service accepts requests.
      *
      * @param layout the host layout. If each database server has its own host, so do the cache and search servers. The
-     * service, the stream and the clients run on a host that is never partitioned
+     * service, the stream and the clients run on a host that is never partitioned, unless there are two centres
      * @param progress receives a message as each component comes up
      */
     public MemberFleet(Path workDir, TestClusterSpec.Layout layout, Stores stores, Consumer<String> progress)
             throws IOException, SQLException, InterruptedException {
         this.workDir = workDir;
         this.stores = stores;
-        this.settings = workDir.resolve("member.yaml");
         this.cluster = TestCluster.open(new TestClusterSpec(
                         TestClusterSpec.Engine.MYSQL,
                         SERVERS,
@@ -132,8 +144,9 @@ public final class MemberFleet implements AutoCloseable {
                 .withExtraHosts(Stream.of(hosts("north"), hosts("south"), servers(SECOND_GROUP))
                         .flatMap(List::stream)
                         .toList()));
-        this.service = newProcess("member", "serve");
-        this.consumer = newProcess("consumer", "consume");
+        this.centres = stores == Stores.TWO_CENTRES
+                ? TestTopology.CLIENT_SITES.stream().map(this::newCentre).toList()
+                : List.of(newCentre("north", "", cluster.topology().clientHost(), "127.0.0.1", "consume"));
         try {
             start(progress);
         } catch (IOException | SQLException | InterruptedException | RuntimeException e) {
@@ -145,8 +158,27 @@ public final class MemberFleet implements AutoCloseable {
     /** The hosts of a site's cache and search cluster. */
     private static List<String> hosts(String site) {
         List<String> hosts = new ArrayList<>(servers("cache-" + site));
-        hosts.add(SEARCH + (site.equals("north") ? "-1-1" : "-2-1"));
+        hosts.add(searchCluster(site) + "-1");
         return hosts;
+    }
+
+    private static String searchCluster(String site) {
+        return SEARCH + "-" + (TestTopology.CLIENT_SITES.indexOf(site) + 1);
+    }
+
+    /** The servers of a MySQL group that are in a site. */
+    private List<String> mysqlServers(String group, String site) {
+        return IntStream.rangeClosed(1, SERVERS)
+                .filter(i -> cluster.topology().siteOfMember(i).equals(site))
+                .mapToObj(i -> group.equals(TestCluster.GROUP) ? cluster.topology().memberName(i) : group + "-" + i)
+                .toList();
+    }
+
+    private List<VirtualNetwork.Node> siteHosts(String site) {
+        List<VirtualNetwork.Node> nodes = cluster.topology().siteHosts(site);
+        Stream.concat(hosts(site).stream(), mysqlServers(SECOND_GROUP, site).stream())
+                .forEach(host -> nodes.add(cluster.topology().node(host)));
+        return nodes;
     }
 
     private static List<String> servers(String group) {
@@ -156,7 +188,7 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     /** Switches the main group over to a server in the given site, and waits for it to recover. */
-    public void movePrimaryTo(String site) throws IOException {
+    void movePrimaryTo(String site) throws IOException {
         DatabaseServer target = cluster.servers().group().servers().stream()
                 .filter(server -> cluster.servers().siteOf(server).equals(site))
                 .findFirst()
@@ -169,20 +201,43 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     /** Partitions a site from all other hosts. Only in the multi-site layout. */
-    public void cutSite(String site) throws IOException {
-        List<VirtualNetwork.Node> lost = cluster.topology().siteHosts(site);
-        hosts(site).forEach(host -> lost.add(cluster.topology().node(host)));
+    void cutSite(String site) throws IOException {
+        List<VirtualNetwork.Node> lost = siteHosts(site);
         List<VirtualNetwork.Node> others = cluster.topology().network().hosts();
         others.removeAll(lost);
         cluster.topology().network().partition(lost, others);
     }
 
-    private ChildProcess newProcess(String name, String command) {
-        return new ChildProcess(
-                name,
-                cluster.topology().clientHost(),
-                List.of("env", JAVA_OPTIONS, Checkout.launcher("member"), "--config", settings.toString(), command),
-                workDir.resolve(name + ".log"));
+    private MemberCentre newCentre(String site) {
+        VirtualNetwork.Node host = cluster.topology().clientHost(site);
+        String localStores = MemberSettings.cacheName(site) + "," + MemberSettings.clusterName(searchCluster(site));
+        return newCentre(site, "-" + site, host, host.address(), "consume", "--only", localStores);
+    }
+
+    private MemberCentre newCentre(String site, String suffix, Host host, String address, String... consume) {
+        Path file = workDir.resolve("member" + suffix + ".yaml");
+        return new MemberCentre(
+                site,
+                host,
+                new HostPort(address, SERVICE_PORT),
+                file,
+                newProcess("member" + suffix, host, file, "serve"),
+                newProcess("consumer" + suffix, host, file, consume));
+    }
+
+    private ChildProcess newProcess(String name, Host host, Path file, String... arguments) {
+        return new ChildProcess(name, host, command(file, arguments), workDir.resolve(name + ".log"));
+    }
+
+    private List<String> command(Path file, String... arguments) {
+        List<String> command = new ArrayList<>(List.of("env", JAVA_OPTIONS, "HA_MASTERS=" + cluster.api().addresses()));
+        command.addAll(List.of(Checkout.launcher("member"), "--config", file.toString()));
+        command.addAll(List.of(arguments));
+        return command;
+    }
+
+    MemberCentre centre(String site) {
+        return centres.get(TestTopology.CLIENT_SITES.indexOf(site));
     }
 
     private void start(Consumer<String> progress) throws IOException, SQLException, InterruptedException {
@@ -191,19 +246,26 @@ public final class MemberFleet implements AutoCloseable {
             // Start the slowest component first, before other processes compete with it for CPU time.
             clusters = cluster.servers().startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);
             progress.accept("the search clusters are up");
-            RocketMq rocketMq =
-                    new RocketMq(workDir.resolve("rocketmq"), cluster.topology().clientHost());
-            brokers = rocketMq;
-            rocketMq.launch();
+            for (MemberCentre centre : centres) {
+                RocketMq rocketMq = new RocketMq(
+                        workDir.resolve("rocketmq-" + centre.site()), centre.host(), centre.listen().host());
+                brokers.put(centre.site(), rocketMq);
+                rocketMq.launch();
+            }
             if (stores == Stores.WITH_MARKET) {
                 market = cluster.servers().startClusters(MARKET, 4, 1).get(0);
             }
             secondGroup = cluster.addGroup(SECOND_GROUP, 9, TestClusterSpec.Engine.MYSQL)
                     .servers();
             for (String site : List.of("north", "south")) {
-                caches.put(site, cluster.addGroup("cache-" + site, caches.size() + 1, TestClusterSpec.Engine.REDIS));
+                caches.put(site, cluster.prepareGroup("cache-" + site, caches.size() + 1, TestClusterSpec.Engine.REDIS));
+                for (String server : servers("cache-" + site)) {
+                    startAgent(server, site);
+                }
             }
-            ChildProcess unused = rocketMq.awaitMaster();
+            for (RocketMq rocketMq : brokers.values()) {
+                ChildProcess unused = rocketMq.awaitMaster();
+            }
             progress.accept("the caches and the brokers are up");
         }
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
@@ -213,25 +275,107 @@ public final class MemberFleet implements AutoCloseable {
             cluster.api().awaitRecovered(SECOND_GROUP, SERVERS, TIMEOUT);
             createAccount((SqlServer) primaryOf(SECOND_GROUP, secondGroup));
         }
-        writeSettings(primary);
+        if (stores == Stores.TWO_CENTRES) {
+            createTrafficClasses();
+        }
+        writeSettings(primary.address().port());
         runChecked("schema");
         progress.accept("the shard tables exist");
         if (stores != Stores.NONE) {
-            consumer.start();
+            for (MemberCentre centre : centres) {
+                centre.consumer().start();
+            }
         }
         if (clusters.size() == CLUSTERS) {
             clusters.get(0).setWritable(INDEX, ALIAS, true);
-            cluster.agents().startForClusters(SEARCH, ALIAS, clusters);
+            for (int i = 0; i < CLUSTERS; i++) {
+                ElasticsearchNode node = clusters.get(i).nodes().get(0);
+                cluster.agents().configureNode(SEARCH, ALIAS, i + 1, clusters.get(i), node);
+                startAgent(node.name(), TestTopology.CLIENT_SITES.get(i));
+            }
         }
-        service.start();
-        awaitLine(workDir.resolve("member.log"), "member: http://" + SERVICE_ADDRESS);
+        for (MemberCentre centre : centres) {
+            centre.service().start();
+        }
+        centres.forEach(MemberFleet::awaitReady);
+        if (stores == Stores.TWO_CENTRES) {
+            createEndpointGroup();
+        }
+        awaitDerivedStores();
+        progress.accept("the service is up");
+    }
+
+    /** Starts an agent in the given site. By default, the testkit spreads each group over both sites. */
+    private void startAgent(String server, String site) throws IOException {
+        Path file = cluster.agents().configFile(server);
+        Files.writeString(file, Files.readString(file).replaceFirst("(?m)^site: .*", "site: " + site));
+        cluster.agent(server).start();
+    }
+
+    private void createTrafficClasses() throws IOException, InterruptedException {
+        for (String group : List.of(TestCluster.GROUP, SECOND_GROUP)) {
+            for (String site : TestTopology.CLIENT_SITES) {
+                String pins = "--pin=" + String.join(",", mysqlServers(group, site));
+                hactl("traffic-class", "set", group, group + "-" + site, pins, "--fallback=any", "--reason=local reads");
+            }
+        }
+    }
+
+    private void createEndpointGroup() throws IOException, InterruptedException {
+        StringBuilder text = new StringBuilder("""
+                ttl-seconds: 1
+                check: {kind: http, port: %d, path: /readyz, interval-millis: 1000}
+                endpoints:
+                """.formatted(SERVICE_PORT));
+        for (MemberCentre centre : centres) {
+            text.append("  %s: {address: %s, site: %s}\n".formatted(centre.site(), centre.listen().host(), centre.site()));
+        }
+        Path file = Files.writeString(workDir.resolve(ENDPOINT_GROUP + ".yaml"), text);
+        hactl("endpoint", "set", ENDPOINT_GROUP, "--file", file.toString(), "--reason", "two centres");
+    }
+
+    private void hactl(String... arguments) throws IOException, InterruptedException {
+        CommandOutput output = HactlRunner.capture(cluster, arguments);
+        if (output.exitCode() != 0) {
+            throw new IOException("hactl " + String.join(" ", arguments) + ": " + output.combined());
+        }
+    }
+
+    private static void awaitReady(MemberCentre centre) {
+        Polling.await(centre.url() + " is ready", TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .ignoreException(IOException.class)
+                .until(() -> {
+                    if (!centre.service().isAlive()) {
+                        throw new IllegalStateException("member serve exited: " + centre.service().logTail());
+                    }
+                    return !get(centre, "/readyz").isEmpty();
+                });
+    }
+
+    /** Returns the body of a successful response from a centre's service. */
+    static String get(MemberCentre centre, String path) throws IOException {
+        try {
+            return centre.host().call(() -> {
+                URLConnection connection = URI.create(centre.url() + path).toURL().openConnection();
+                connection.setReadTimeout((int) TIMEOUT.toMillis());
+                try (InputStream in = connection.getInputStream()) {
+                    return new String(in.readAllBytes(), StandardCharsets.UTF_8);
+                }
+            });
+        } catch (Exception e) {
+            throw new IOException("GET " + centre.url() + path + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Waits until the arbiter reports all caches and search clusters as healthy. */
+    void awaitDerivedStores() {
         for (String site : caches.keySet()) {
             cluster.api().awaitRecovered("cache-" + site, TestCluster.EXTRA_GROUP_MEMBERS, TIMEOUT);
         }
         if (clusters.size() == CLUSTERS) {
             cluster.api().awaitRecovered(SEARCH, CLUSTERS, TIMEOUT);
         }
-        progress.accept("the service is up");
     }
 
     /** Warms the service up, for callers that measure latencies. */
@@ -258,24 +402,19 @@ public final class MemberFleet implements AutoCloseable {
                 .orElseThrow();
     }
 
-    private void writeSettings(SqlServer primary) throws IOException {
+    private void writeSettings(int port) throws IOException {
         writeCredentials("member-credentials.yaml", "member", PASSWORD);
         writeCredentials("cache-credentials.yaml", TestAccount.APPLICATION.user(), TestAccount.APPLICATION.password());
-        int port = primary.address().port();
-        // Without derived stores, no read name is configured: benchmarks measure the cost of reads on the primary.
-        Files.writeString(
-                settings,
-                stores == Stores.NONE
-                        ? settingsHeader(SERVICE_ADDRESS)
-                                + groupLine(
-                                        TestCluster.GROUP,
-                                        TestCluster.GROUP,
-                                        port,
-                                        "buckets: 0-4095, schemas: " + SHARDS)
-                        : settingsHeader(SERVICE_ADDRESS)
-                                + halfGroupLine(TestCluster.GROUP, port, "0-2047")
-                                + halfGroupLine(SECOND_GROUP, port, "2048-4095")
-                                + derivedStoreSettings());
+        for (MemberCentre centre : centres) {
+            // Without derived stores, no read name is configured: benchmarks measure the cost of reads on the primary.
+            String reads = stores == Stores.TWO_CENTRES ? centre.site() : "ro";
+            String text = stores == Stores.NONE
+                    ? groupLine(TestCluster.GROUP, TestCluster.GROUP, port, "buckets: 0-4095, schemas: " + SHARDS)
+                    : halfGroupLine(TestCluster.GROUP, reads, port, "0-2047")
+                            + halfGroupLine(SECOND_GROUP, reads, port, "2048-4095")
+                            + derivedStoreSettings(centre.site());
+            Files.writeString(centre.settings(), settingsHeader(centre.listen().toString()) + text);
+        }
     }
 
     private String settingsHeader(String listen) {
@@ -296,33 +435,31 @@ public final class MemberFleet implements AutoCloseable {
         return "  %s: {writes: %s-rw.%s., port: %d, %s}\n".formatted(name, arbiterGroup, TestCluster.ZONE, port, extra);
     }
 
-    private static String halfGroupLine(String name, int port, String buckets) {
+    private static String halfGroupLine(String name, String readSuffix, int port, String buckets) {
         return groupLine(
                 name,
                 name,
                 port,
-                "reads: %s-ro.%s., buckets: %s, schemas: %d".formatted(name, TestCluster.ZONE, buckets, SHARDS / 2));
+                "reads: %s-%s.%s., buckets: %s, schemas: %d".formatted(name, readSuffix, TestCluster.ZONE, buckets, SHARDS / 2));
     }
 
-    private String derivedStoreSettings() {
+    private String derivedStoreSettings(String site) {
         String sentinels = cluster.masters().sentinelAddresses().stream()
                 .map(item -> "\"" + item + "\"")
                 .collect(Collectors.joining(", "));
-        HostPort first = clusters.get(0).address();
+        HostPort local = clusters.get(TestTopology.CLIENT_SITES.indexOf(site)).address();
+        HostPort search = clusters.size() == CLUSTERS && stores != Stores.TWO_CENTRES
+                ? new HostPort(SEARCH + "-rw." + TestCluster.ZONE, local.port())
+                : local;
         StringBuilder text = new StringBuilder("""
-                site: north
+                site: %s
                 caches:
                   north: {sentinels: [%s], group: cache-north, credentials-file: cache-credentials.yaml}
                   south: {sentinels: [%s], group: cache-south, credentials-file: cache-credentials.yaml}
-                stream: {name-servers: ["%s"]}
                 search:
                   reads: "%s"
                   clusters:
-                """.formatted(
-                sentinels,
-                sentinels,
-                brokers().nameServer(),
-                clusters.size() == CLUSTERS ? new HostPort(SEARCH + "-rw." + TestCluster.ZONE, first.port()) : first));
+                """.formatted(site, sentinels, sentinels, search));
         for (ElasticsearchCluster cluster : clusters) {
             text.append("    %s: {nodes: [\"%s\"]}\n".formatted(cluster.name(), cluster.address()));
         }
@@ -334,6 +471,15 @@ public final class MemberFleet implements AutoCloseable {
                       orders: {rate: 1000, reserved: 500, token-file: "%s"}
                     rate-limits: {anonymous: 4000}
                     """.formatted(MARKET, market.address(), MARKET, MARKET_RATE, market.address(), SearchClients.writeTokenFile(workDir, MARKET), SearchClients.writeTokenFile(workDir, "orders")));
+        }
+        if (stores == Stores.TWO_CENTRES) {
+            text.append("streams:\n");
+            brokers.forEach(
+                    (name, stream) -> text.append("  %s: {name-servers: [\"%s\"]}\n".formatted(name, stream.nameServer())));
+            text.append("reads: {local-networks: %s}\n"
+                    .formatted(siteHosts(site).stream().map(host -> host.address() + "/32").toList()));
+        } else {
+            text.append("stream: {name-servers: [\"%s\"]}\n".formatted(brokers().nameServer()));
         }
         return text.toString();
     }
@@ -368,14 +514,9 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     private ChildProcess serve(String name, Path file, String listen) throws IOException {
-        Path log = workDir.resolve(name + ".log");
-        ChildProcess process = new ChildProcess(
-                name,
-                cluster.topology().clientHost(),
-                List.of("env", JAVA_OPTIONS, Checkout.launcher("member"), "--config", file.toString(), "serve"),
-                log);
+        ChildProcess process = newProcess(name, cluster.topology().clientHost(), file, "serve");
         process.start();
-        awaitLine(log, "member: http://" + listen);
+        awaitLine(workDir.resolve(name + ".log"), "member: http://" + listen);
         return process;
     }
 
@@ -384,22 +525,20 @@ public final class MemberFleet implements AutoCloseable {
         Files.writeString(settings(), yaml, StandardOpenOption.APPEND);
         service().terminate();
         service().awaitExit(TIMEOUT);
-        Path log = workDir.resolve("member.log");
-        Files.move(log, workDir.resolve("member-" + service().pid() + ".log"));
         service().start();
-        awaitLine(log, "member: " + url());
+        awaitReady(centres.get(0));
     }
 
     /** Starts another instance with the service's current settings on this port; the caller must close it. */
     public ChildProcess startInstance(int port) throws IOException {
         String listen = "127.0.0.1:" + port;
-        String text = Files.readString(settings()).replace(SERVICE_ADDRESS, listen);
+        String text = Files.readString(settings()).replace(centres.get(0).listen().toString(), listen);
         return serve("member-" + port, Files.writeString(workDir.resolve("member-" + port + ".yaml"), text), listen);
     }
 
     /** The service's process. */
     public ChildProcess service() {
-        return service;
+        return centres.get(0).service();
     }
 
     private void runChecked(String command) throws IOException, InterruptedException {
@@ -429,12 +568,12 @@ public final class MemberFleet implements AutoCloseable {
 
     /** The base URL of the service. */
     public String url() {
-        return "http://" + SERVICE_ADDRESS;
+        return centres.get(0).url();
     }
 
     /** The service's configuration file. */
     public Path settings() {
-        return settings;
+        return centres.get(0).settings();
     }
 
     /** The primary of the main MySQL group. */
@@ -465,18 +604,21 @@ public final class MemberFleet implements AutoCloseable {
 
     /** The stream's brokers. */
     public RocketMq brokers() {
-        return Objects.requireNonNull(brokers, "a fleet without derived stores has no stream");
+        return Objects.requireNonNull(brokers.get("north"), "a fleet without derived stores has no stream");
     }
 
     /** Runs a {@code member} command and waits for it to exit. */
     public CommandOutput runCommand(String... arguments) throws IOException, InterruptedException {
-        return run(settings, arguments);
+        return run(settings(), arguments);
     }
 
     private CommandOutput run(Path file, String... arguments) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(cluster.topology().clientHost().commandPrefix());
-        command.addAll(List.of("env", JAVA_OPTIONS, Checkout.launcher("member"), "--config", file.toString()));
-        command.addAll(List.of(arguments));
+        return run(cluster.topology().clientHost(), file, arguments);
+    }
+
+    private CommandOutput run(Host host, Path file, String... arguments) throws IOException, InterruptedException {
+        List<String> command = new ArrayList<>(host.commandPrefix());
+        command.addAll(command(file, arguments));
         return CommandOutput.run(new ProcessBuilder(command));
     }
 
@@ -520,12 +662,22 @@ public final class MemberFleet implements AutoCloseable {
      * @param extra additional options for {@code member load}
      */
     public CommandOutput runLoad(String url, int rate, int reads, int seconds, String ledger, String... extra) {
+        return runLoad(cluster.topology().clientHost(), url, rate, reads, seconds, ledger, extra);
+    }
+
+    /** Runs the load generator in a centre, against that centre's service, with JSON output. Thread-safe. */
+    CommandOutput runLoad(MemberCentre centre, int seconds, String ledger) {
+        return runLoad(centre.host(), centre.url(), RATE, 2, seconds, ledger, "-o", "json");
+    }
+
+    private CommandOutput runLoad(
+            Host host, String url, int rate, int reads, int seconds, String ledger, String... extra) {
         List<String> arguments = new ArrayList<>(List.of("load", "--url", url, "--ledger", ledger));
         arguments.addAll(List.of("--rate", Integer.toString(rate), "--reads", Integer.toString(reads)));
         arguments.addAll(List.of("--seconds", Integer.toString(seconds)));
         arguments.addAll(List.of(extra));
         try {
-            return runCommand(arguments.toArray(new String[0]));
+            return run(host, settings(), arguments.toArray(new String[0]));
         } catch (IOException e) {
             throw new IllegalStateException("member load", e);
         } catch (InterruptedException e) {
@@ -536,10 +688,11 @@ public final class MemberFleet implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        service.close();
-        consumer.close();
-        if (brokers != null) {
-            brokers.close();
+        for (MemberCentre centre : centres) {
+            centre.close();
+        }
+        for (RocketMq rocketMq : brokers.values()) {
+            rocketMq.close();
         }
         cluster.close();
     }

@@ -55,14 +55,6 @@ public final class TestAgents {
         processes.startAll();
     }
 
-    /** Starts the agents of single-node Elasticsearch clusters, which form one group. */
-    void startForClusters(String group, String alias, List<ElasticsearchCluster> clusters) throws IOException {
-        for (int i = 1; i <= clusters.size(); i++) {
-            ElasticsearchCluster cluster = clusters.get(i - 1);
-            configureNode(group, alias, i, cluster, cluster.nodes().get(0)).start();
-        }
-    }
-
     /** Starts one process for all the agents that are configured in a directory. */
     public ChildProcess startShared(Path directory) throws IOException {
         ChildProcess process = processes.register(

@@ -1,0 +1,144 @@
+package org.haarbiter.testkit.cluster;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.load.LedgerEntry;
+import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.testkit.DnsQuery;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.WriteWorkload;
+
+/**
+ * Partitions the south of a two-centre {@link MemberFleet} while clients use the north, and then heals the partition.
+ * The south takes with it a MySQL primary, a master, its cache, search cluster, brokers, service and consumer.
+ */
+public final class MemberSiteLoss {
+    private static final int LOAD_SECONDS = 25;
+    private static final int PRE_FAULT_SECONDS = 8;
+    private static final int RETURN_SECONDS = 8;
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
+
+    /**
+     * The results of a run. Both recovery times start at the partition, and both clients write at the same rate.
+     *
+     * @param load the JSON output of {@code member load} in the north
+     * @param verification the JSON output of {@code member verify} after the south's return, before any operator action
+     * @param serviceMillis the time until the service acknowledged a binding in the group that lost its primary
+     * @param directMillis the time until the new primary acknowledged a write of a bare database client in the north
+     * @param remoteReads the queries for reads that the north sent to the south
+     * @param rebuilt true if the old primary had errant transactions, and was rebuilt with {@code hactl}
+     * @param returnedLoad the JSON output of {@code member load} in the south after its return
+     */
+    public record Result(
+            CommandOutput load,
+            CommandOutput verification,
+            long serviceMillis,
+            long directMillis,
+            long remoteReads,
+            boolean rebuilt,
+            CommandOutput returnedLoad) {}
+
+    private MemberSiteLoss() {}
+
+    /** Runs the scenario. Throws if DNS does not follow the centres' readiness, or a group does not recover. */
+    public static Result run(MemberFleet fleet, String ledger, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        TestCluster cluster = fleet.cluster();
+        MemberCentre north = fleet.centre("north");
+        MemberCentre south = fleet.centre("south");
+        progress.accept("moving the primary of " + TestCluster.GROUP + " to the south, which will be lost");
+        fleet.movePrimaryTo(south.site());
+        cluster.api().awaitStable();
+        awaitEndpoints(cluster, List.of(north, south), progress);
+        SqlServer primary = fleet.primary();
+        long remoteReadsBefore = remoteReads(north);
+        CompletableFuture<CommandOutput> load =
+                CompletableFuture.supplyAsync(() -> fleet.runLoad(north, LOAD_SECONDS, ledger));
+        MemberFleet.awaitLedger(ledger, 1, load);
+        long faultMillis;
+        double directMillis;
+        CommandOutput loadOutput;
+        try (WriteWorkload direct = WriteWorkload.start(
+                cluster.dns().writeTarget(),
+                WriteWorkload.Config.of(4, MemberFleet.RATE).withHost(north.host()))) {
+            MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * MemberFleet.RATE, load);
+            fleet.cutSite(south.site());
+            long faultNanos = System.nanoTime();
+            faultMillis = System.currentTimeMillis();
+            progress.accept("the south is partitioned, with " + primary.name()
+                    + ", a master, and its service, consumer, brokers, cache and search cluster");
+            awaitEndpoints(cluster, List.of(north), progress);
+            loadOutput = load.join();
+            directMillis = direct.history()
+                    .outage(faultNanos, primary.address())
+                    .orElseThrow(() -> new IOException("the bare database client never wrote to a new primary"))
+                    .firstNewMillis();
+        }
+        long remoteReads = remoteReads(north) - remoteReadsBefore;
+        long serviceMillis = firstBindingMillis(fleet, ledger, faultMillis) - faultMillis;
+
+        cluster.topology().network().healAll();
+        progress.accept("the partition is healed");
+        awaitEndpoints(cluster, List.of(north, south), progress);
+        fleet.awaitDerivedStores();
+        cluster.api().awaitRecovered(MemberFleet.SECOND_GROUP, MemberFleet.SERVERS, TIMEOUT);
+        CommandOutput verification = fleet.runCommand("verify", "--wait", "120", "--ledger", ledger, "-o", "json");
+        CommandOutput returnedLoad = fleet.runLoad(south, RETURN_SECONDS, ledger + "-south");
+        boolean rebuilt = !cluster.api().awaitRecoveredOrDiverged(TestCluster.GROUP, MemberFleet.SERVERS, TIMEOUT);
+        if (rebuilt) {
+            progress.accept(primary.name() + " has commits that were never acknowledged; running hactl rebuild");
+            cluster.recover(TIMEOUT);
+        }
+        return new Result(
+                loadOutput, verification, serviceMillis, Math.round(directMillis), remoteReads, rebuilt, returnedLoad);
+    }
+
+    /** Ignores requests that were due before the fault, which the old primary may have committed. */
+    private static long firstBindingMillis(MemberFleet fleet, String ledger, long faultMillis) throws IOException {
+        ShardMap shards = MemberSettings.read(fleet.settings()).shards();
+        return LedgerEntry.read(Path.of(ledger)).stream()
+                .filter(entry -> entry.ok() && entry.bind() && entry.dueMillis() > faultMillis)
+                .filter(entry -> List.of(
+                                shards.ofMember(entry.member()).group(),
+                                shards.ofAccount(new Account(entry.platform(), entry.account()))
+                                        .group())
+                        .contains(TestCluster.GROUP))
+                .mapToLong(LedgerEntry::respondedMillis)
+                .min()
+                .orElseThrow(() -> new IOException("the service acknowledged no binding after the partition"));
+    }
+
+    private static void awaitEndpoints(TestCluster cluster, List<MemberCentre> centres, Consumer<String> progress) {
+        String name = MemberFleet.ENDPOINT_GROUP + "." + TestCluster.ZONE + ".";
+        Set<String> addresses =
+                centres.stream().map(centre -> centre.listen().host()).collect(Collectors.toSet());
+        String condition = name + " resolves to the "
+                + centres.stream().map(MemberCentre::site).collect(Collectors.joining(" and the "));
+        Polling.await(condition, TIMEOUT)
+                .pollInterval(Duration.ofMillis(250))
+                .ignoreExceptions()
+                .until(
+                        () -> cluster.topology()
+                                .clientHost()
+                                .call(() -> Set.copyOf(DnsQuery.query(cluster.dns().server().address(), name, "A"))),
+                        addresses::equals);
+        progress.accept(condition);
+    }
+
+    private static long remoteReads(MemberCentre centre) throws IOException {
+        return MemberFleet.get(centre, "/metrics")
+                .lines()
+                .filter(line -> line.startsWith("member_remote_reads_total{"))
+                .mapToLong(line -> (long) Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+                .sum();
+    }
+}
