@@ -6,6 +6,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -59,7 +60,12 @@ class MemberIT {
                             " 0 lost, ",
                             " 0 with two members; ",
                             "all settled; 0 stale in derived stores; longest gap: group members")
+                    .containsPattern("; [1-9][0-9,]* lookups by account, 0 wrong, 0 too stale")
                     .doesNotStartWith("0 bindings acknowledged");
+            CommandOutput report = fleet.runCommand("report", "--ledger", ledger, "--slow-millis", "20");
+            assertThat(report.exitCode()).as(report.combined()).isZero();
+            assertThat(report.out()).contains("Arbiter: failover of members (", "failover of cache-north (");
+            verifyWrongLookupIsDetected(fleet, Path.of(ledger));
             assertThat(get(fleet, "/members?platform=p1")).contains("\"platform\":\"p1\"");
             assertThat(get(fleet, "/members?platform=")).contains("must be ?platform=PLATFORM");
             assertThat(get(fleet, "/metrics"))
@@ -68,6 +74,15 @@ class MemberIT {
             verifyCorruptionIsDetected(fleet, ledger);
         }
         WorkDirectories.delete(workDir);
+    }
+
+    private static void verifyWrongLookupIsDetected(MemberFleet fleet, Path ledger) throws Exception {
+        Path forged = Files.writeString(
+                ledger.resolveSibling("forged-ledger"),
+                Files.readString(ledger).replaceFirst("(\"LOOKUP\".*\"200\".*\"member\":)\\d+", "$1" + 42));
+        CommandOutput verification = fleet.runCommand("verify", "--wait", "0", "--ledger", forged.toString());
+        assertThat(verification.exitCode()).as(verification.combined()).isEqualTo(1);
+        assertThat(verification.out()).contains(" 1 wrong, ", "returned member 42 ");
     }
 
     private static void verifyIdempotencyKeyIsSingleUse(MemberFleet fleet) throws Exception {
