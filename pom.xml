@@ -35,6 +35,7 @@
     <netty.version>4.2.21.Final</netty.version>
     <protobuf.version>4.36.1</protobuf.version>
     <jackson.version>2.22.4</jackson.version>
+    <flyway.version>13.13.0</flyway.version>
     <slf4j.version>2.0.20</slf4j.version>
     <simpleclient.version>0.16.0</simpleclient.version>
     <errorprone.version>2.42.0</errorprone.version>
@@ -166,6 +167,8 @@
         <groupId>com.alibaba.csp</groupId><artifactId>sentinel-core</artifactId><version>1.8.9</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
+      <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-core</artifactId><version>${flyway.version}</version></dependency>
+      <dependency><groupId>org.flywaydb</groupId><artifactId>flyway-mysql</artifactId><version>${flyway.version}</version></dependency>
       <dependency>
         <groupId>com.github.kagkarlsson</groupId><artifactId>db-scheduler</artifactId><version>16.12.0</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>

@@ -2,29 +2,20 @@ package org.haarbiter.member;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.Security;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.BuildVersion;
-import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.api.MemberServer;
@@ -39,15 +30,13 @@ import org.haarbiter.member.derived.DerivedStore;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.SearchCluster;
-import org.haarbiter.member.jobs.AnomalyReport;
-import org.haarbiter.member.jobs.AnomalyReport.Anomaly;
+import org.haarbiter.member.jobs.AuditReport;
 import org.haarbiter.member.jobs.AuditScheduler;
 import org.haarbiter.member.jobs.ConsistencyAudit;
-import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
-import org.haarbiter.member.jobs.ConsistencyAudit.StaleMember;
 import org.haarbiter.member.jobs.ConsumerService;
 import org.haarbiter.member.jobs.CorruptionInjector;
 import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.jobs.ShardAuditor;
 import org.haarbiter.member.load.ArbiterSwitch;
 import org.haarbiter.member.load.LedgerChecker;
 import org.haarbiter.member.load.LedgerEntry;
@@ -87,7 +76,7 @@ import picocli.CommandLine.Spec;
         })
 public final class MemberMain implements Runnable {
     private static final int COMMAND_GRACE_MILLIS = 30_000;
-    private static final int SCHEMA_THREADS = 8;
+    private static final Duration SCHEMA_CHECK_TIMEOUT = Duration.ofSeconds(5);
     private static final int EXIT_FAILED = 1;
     private static final int EXIT_USAGE = 2;
     private static final int EXIT_UNREACHABLE = 3;
@@ -187,7 +176,9 @@ public final class MemberMain implements Runnable {
                 .setExecutionExceptionHandler((failure, commandLine, parsed) -> {
                     Logging.printFatal("member: " + failure.getMessage()
                             + (failure instanceof NoSuchFileException ? " (there is no such file)" : ""));
-                    if (failure instanceof SettingsException || failure instanceof NoSuchFileException) {
+                    if (failure instanceof SettingsException
+                            || failure.getCause() instanceof SettingsException
+                            || failure instanceof NoSuchFileException) {
                         return EXIT_USAGE;
                     }
                     if (failure instanceof ShardException
@@ -275,14 +266,16 @@ public final class MemberMain implements Runnable {
             throw usageError("--audit-interval " + auditSeconds + " (must be 1 or more)");
         }
         return withStores(0, (settings, shards, bindings, stores) -> {
+            shards.schemas().checkReachable(SCHEMA_CHECK_TIMEOUT);
+            ShardAuditor auditor = new ShardAuditor(
+                    settings.audit(),
+                    new ConsistencyAudit(settings, shards, bindings, stores),
+                    true,
+                    Duration.ofSeconds(ConsistencyAudit.RECHECK_DELAY_SECONDS));
             try (RocketMqTopics streams = new RocketMqTopics(settings);
                     OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, streams.all());
                     MemberServer server = new MemberServer(settings, shards, bindings, stores, relay);
-                    AuditScheduler auditScheduler = new AuditScheduler(
-                            shards,
-                            new ConsistencyAudit(settings, shards, bindings, stores),
-                            new AnomalyReport(settings, shards),
-                            auditSeconds)) {
+                    AuditScheduler auditScheduler = new AuditScheduler(settings, shards, auditor, Duration.ofSeconds(auditSeconds))) {
                 ProcessSignals signals = handleSignals();
                 relay.start();
                 auditScheduler.start();
@@ -383,12 +376,11 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    @Command(description = "Creates any missing shard tables, stream topic and search indices." + " Safe to run again.")
+    @Command(description = "Creates or upgrades the shards' tables, and creates any missing stream topic and search indices." + " Safe to run again.")
     int schema() throws ShardException, DerivedStoreException, IOException, InterruptedException {
-        List<String> statements = schemaStatements();
         return withLongGrace((settings, shards, bindings, stores) -> {
             List<Shard> allShards = settings.shards().shards();
-            forEachShard(allShards, shards::check);
+            shards.schemas().checkUpgradable();
             try (RocketMqTopics streams = new RocketMqTopics(settings)) {
                 streams.create();
             }
@@ -400,51 +392,10 @@ public final class MemberMain implements Runnable {
                             settings.stores().search().shardsPerNode());
                 }
             }
-            forEachShard(allShards, shard -> shards.applySchema(shard, statements));
+            shards.schemas().upgrade();
             print(allShards, allShards.size() + " shards are ready");
             return 0;
         });
-    }
-
-    private interface ShardTask {
-        void run(Shard shard) throws ShardException;
-    }
-
-    /** Runs the task for each shard in parallel, because it mostly waits for disks. */
-    private static void forEachShard(List<Shard> shards, ShardTask task) throws ShardException, InterruptedException {
-        ExecutorService executor = Executors.newFixedThreadPool(SCHEMA_THREADS, DaemonThreads.factory("schema"));
-        try {
-            List<Future<?>> futures = new ArrayList<>();
-            for (Shard shard : shards) {
-                futures.add(executor.submit(() -> {
-                    task.run(shard);
-                    return shard;
-                }));
-            }
-            for (Future<?> future : futures) {
-                Object unused = future.get();
-            }
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof ShardException cause) {
-                throw cause;
-            }
-            if (e.getCause() instanceof SettingsException cause) {
-                throw cause;
-            }
-            throw new IllegalStateException("cannot create the tables: " + e.getCause(), e);
-        } finally {
-            executor.shutdownNow();
-        }
-    }
-
-    private static List<String> schemaStatements() throws IOException {
-        try (InputStream in = Objects.requireNonNull(MemberMain.class.getResourceAsStream("schema/V1__initial.sql"))) {
-            String sql = new String(in.readAllBytes(), StandardCharsets.UTF_8).replaceAll("(?m)^--.*\\n", "");
-            return Stream.of(sql.split(";", -1))
-                    .map(String::strip)
-                    .filter(statement -> !statement.isEmpty())
-                    .toList();
-        }
     }
 
     @Command(
@@ -597,26 +548,13 @@ public final class MemberMain implements Runnable {
         return exitCode;
     }
 
-    /**
-     * The result of an audit.
-     *
-     * @param fixed the accounts that were repaired
-     * @param unresolved the accounts that were not repaired
-     * @param stale the members that are stale in derived stores
-     * @param staleFixed whether the stale members were repaired
-     * @param anomalies the anomalies, which violate no invariant
-     */
-    private record AuditResult(
-            List<Finding> fixed,
-            List<Finding> unresolved,
-            List<StaleMember> stale,
-            boolean staleFixed,
-            List<Anomaly> anomalies) {}
-
     @Command(description = "Finds accounts that are inconsistent between shards.")
     int audit(
             @Option(names = "--repair", description = "Repair findings, treating the members' shards as authoritative.")
                     boolean repair,
+            @Option(names = "--group", paramLabel = "NAME", description = "Audit only this group's shards.")
+                    @Nullable
+                    String group,
             @Option(
                             names = "--wait",
                             paramLabel = "SECONDS",
@@ -627,55 +565,16 @@ public final class MemberMain implements Runnable {
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
         return withLongGrace((settings, shards, bindings, stores) -> {
             ConsistencyAudit audit = new ConsistencyAudit(settings, shards, bindings, stores);
-            List<String> lines = new ArrayList<>();
-            List<StaleMember> initiallyStale = audit.findStale();
-            List<Finding> findings = audit.run();
-            if (!findings.isEmpty() || !initiallyStale.isEmpty()) {
-                TimeUnit.SECONDS.sleep(waitSeconds);
+            List<Shard> selected = settings.shards().shards().stream()
+                    .filter(shard -> group == null || shard.group().equals(group))
+                    .toList();
+            if (selected.isEmpty()) {
+                throw usageError("--group " + group + " (must be a group in " + config + ")");
             }
-            List<StaleMember> stale = new ArrayList<>();
-            for (StaleMember item : initiallyStale) {
-                if (!audit.persists(item)) {
-                    continue;
-                }
-                stale.add(item);
-                if (repair) {
-                    audit.repair(item);
-                }
-                lines.add("stale member " + item.member() + " in " + item.store() + ": version " + item.storedVersion()
-                        + ", but its shard has "
-                        + (item.storedVersion() == item.version() ? "different accounts" : "version " + item.version())
-                        + (repair ? ": repaired" : ""));
-            }
-            List<Finding> fixed = new ArrayList<>();
-            List<Finding> unresolved = new ArrayList<>();
-            if (repair) {
-                audit.unlockAllExcept(findings);
-            }
-            for (Finding finding : findings) {
-                if (!audit.persists(finding)) {
-                    continue;
-                }
-                boolean repaired = repair && audit.repair(finding);
-                (repaired ? fixed : unresolved).add(finding);
-                Bindings.Owner owner = repaired ? null : shards.bindings().owner(finding.account());
-                String otherOwner =
-                        owner == null || owner.member() == finding.member() ? "" : " and member " + owner.member();
-                lines.add(finding.kind().label() + " " + finding.account() + ", member " + finding.member() + otherOwner
-                        + (repaired ? ": repaired" : repair ? ": locked until 'member repair'" : ""));
-            }
-            List<Anomaly> anomalies = new AnomalyReport(settings, shards).find();
-            anomalies.forEach(item -> lines.add(item.kind().label() + ": " + item.message()));
-            lines.add(fixed.size() + unresolved.size() + " inconsistent accounts, " + unresolved.size()
-                    + " unresolved; "
-                    + stale.size() + " stale in derived stores" + (repair && !stale.isEmpty() ? ", repaired" : "")
-                    + (Math.max(initiallyStale.size(), findings.size()) < ConsistencyAudit.MAX_FINDINGS
-                            ? ""
-                            : "; there may be more: run this again"));
-            print(
-                    new AuditResult(fixed, unresolved, stale, repair, anomalies),
-                    String.join(System.lineSeparator(), lines));
-            return unresolved.isEmpty() && (repair || stale.isEmpty()) ? 0 : EXIT_FAILED;
+            AuditReport report = new ShardAuditor(settings.audit(), audit, repair, Duration.ofSeconds(waitSeconds))
+                    .auditAll(selected);
+            print(report, report.text());
+            return !report.passed() ? EXIT_FAILED : report.unchecked().isEmpty() ? 0 : EXIT_UNREACHABLE;
         });
     }
 
@@ -722,6 +621,7 @@ public final class MemberMain implements Runnable {
             shards.audit().unlock(account);
             shards.audit()
                     .recordFinding(
+                            settings.shards().ofAccount(account),
                             ConsistencyAudit.Kind.DUPLICATE_BINDING.label(),
                             account,
                             unbindFrom,

@@ -1,11 +1,11 @@
 package org.haarbiter.member.jobs;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.haarbiter.common.settings.SettingsSection;
 import org.haarbiter.member.core.Account;
@@ -20,12 +20,16 @@ import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.member.store.AuditCursor;
+import org.haarbiter.member.store.AuditCursor.Phase;
+import org.haarbiter.member.store.AuditStore;
+import org.haarbiter.member.store.AuditStore.FormerMembers;
 import org.haarbiter.member.store.BindingRow;
 import org.haarbiter.member.store.MemberVersion;
 import org.haarbiter.member.store.ShardStore;
 import org.jspecify.annotations.Nullable;
 
-/** Compares the members' accounts with the accounts' owners, over all shards. */
+/** Compares the members' accounts with the accounts' owners and the derived stores, and repairs them. Thread-safe. */
 public final class ConsistencyAudit {
     private static final int PAGE_SIZE = 1_000;
 
@@ -35,10 +39,13 @@ public final class ConsistencyAudit {
     /** The time between two checks. By then a request has ended, or the service has finished the work that the request began. */
     public static final int RECHECK_DELAY_SECONDS = 15;
 
-    /** The maximum number of accounts in memory, across all shards. */
-    private static final int MAX_PENDING = 50_000;
+    /** The maximum number of rows in a batch. With a thousand shards, one query of another shard then covers 20 rows. */
+    static final int MAX_BATCH_ROWS = 20_000;
 
-    /** An audit stops at this many findings. Once they are repaired, the next audit finds the rest. */
+    /** The age at which a reservation is reported. The service normally resolves one within seconds. */
+    private static final int STALE_RESERVATION_SECONDS = 3_600;
+
+    /** A report stops at about this many findings. Once they are repaired, the next one has the rest. */
     public static final int MAX_FINDINGS = 10_000;
 
     /** The kinds of inconsistency. */
@@ -56,8 +63,18 @@ public final class ConsistencyAudit {
         }
     }
 
-    /** One inconsistent account. */
-    public record Finding(Kind kind, Account account, long member) {}
+    /**
+     * One inconsistent account.
+     *
+     * @param owner the member that the account's shard records; null for none
+     */
+    public record Finding(Kind kind, Account account, long member, @Nullable Long owner) {
+        @Override
+        public String toString() {
+            return kind.label() + " " + account + ", member " + member
+                    + (kind == Kind.DUPLICATE_BINDING ? " and member " + owner : "");
+        }
+    }
 
     /**
      * A member whose version or accounts in a derived store differ from its shard. A request in progress briefly looks
@@ -80,38 +97,97 @@ public final class ConsistencyAudit {
         this.stores = stores;
     }
 
-    /** Receives stale members one at a time, because there may be very many. */
-    public interface StaleVisitor {
-        /** Receives one stale member; returns whether to continue. */
-        boolean visit(StaleMember stale) throws ShardException, DerivedStoreException;
-    }
-
-    /** The members that differ between a derived store and their shard, up to {@value #MAX_FINDINGS}. */
+    /** The members of all shards that differ in a derived store, up to about {@value #MAX_FINDINGS}. Not throttled. */
     public List<StaleMember> findStale() throws ShardException, DerivedStoreException {
-        List<StaleMember> findings = new ArrayList<>();
-        findStale(item -> findings.add(item) && findings.size() < MAX_FINDINGS);
-        return findings;
+        List<StaleMember> stale = new ArrayList<>();
+        for (Shard shard : settings.shards().shards()) {
+            AuditBatch batch = new AuditBatch(shard, AuditCursor.startOf(Phase.MEMBERS));
+            while (!batch.cursor.isDone() && stale.size() + batch.stale.size() < MAX_FINDINGS) {
+                scan(batch, MAX_BATCH_ROWS);
+                batch.rethrow(DerivedStoreException.class);
+            }
+            stale.addAll(batch.stale);
+        }
+        return stale;
     }
 
-    /** Passes each stale member to the visitor. */
-    public void findStale(StaleVisitor visitor) throws ShardException, DerivedStoreException {
-        for (Shard shard :
-                stores.all().isEmpty() ? List.<Shard>of() : settings.shards().shards()) {
-            List<MemberVersion> page = shards.members().versionsAfter(shard, 0, MEMBER_PAGE_SIZE);
-            while (!page.isEmpty()) {
-                List<MemberProfile> members = shards.members()
-                        .getAll(shard, page.stream().map(MemberVersion::member).toList());
-                for (String store : stores.all().keySet()) {
-                    for (StaleMember item : compare(store, members)) {
-                        if (!visitor.visit(item)) {
-                            return;
-                        }
-                    }
-                }
-                page = shards.members()
-                        .versionsAfter(shard, page.get(page.size() - 1).member(), MEMBER_PAGE_SIZE);
+    /** Checks up to {@code limit} rows of the batch's current phase, and advances its cursor. */
+    void scan(AuditBatch batch, int limit) throws ShardException {
+        batch.cursor = switch (batch.cursor.phase()) {
+            case BINDINGS -> scanBindings(batch, limit);
+            case OWNERS -> scanOwners(batch, limit);
+            case FORMER_MEMBERS -> scanFormerMembers(batch, Math.min(limit, PAGE_SIZE));
+            case MEMBERS -> scanMembers(batch, Math.min(limit, MEMBER_PAGE_SIZE));
+            case DONE -> batch.cursor;
+        };
+    }
+
+    private AuditCursor scanBindings(AuditBatch batch, int limit) throws ShardException {
+        long member = batch.cursor.member();
+        String platform = batch.cursor.account().platform();
+        List<BindingRow> page = shards.audit().bindings(batch.shard, member, platform, limit);
+        int maxAccounts = settings.audit().maxAccounts();
+        // The previous page may have ended within a member.
+        int accounts = shards.audit().countBindings(batch.shard, member, platform);
+        for (BindingRow binding : page) {
+            accounts = binding.member() == member ? accounts + 1 : 1;
+            member = binding.member();
+            if (accounts == maxAccounts + 1) {
+                String message = "member " + member + " has more than " + maxAccounts + " accounts";
+                batch.anomalies.add(new Anomaly(Anomaly.Kind.TOO_MANY_ACCOUNTS, binding.account(), member, message));
             }
         }
+        crossCheck(batch, page, row -> settings.shards().ofAccount(row.account()), this::checkOwners);
+        return page.size() < limit
+                ? AuditCursor.startOf(Phase.OWNERS)
+                : new AuditCursor(Phase.BINDINGS, member, page.get(limit - 1).account());
+    }
+
+    private AuditCursor scanOwners(AuditBatch batch, int limit) throws ShardException {
+        Account after = batch.cursor.account();
+        List<BindingRow> page = shards.audit().owners(batch.shard, after.platform(), after.name(), limit);
+        crossCheck(batch, page, row -> settings.shards().ofMember(row.member()), this::checkBindings);
+        if (page.size() == limit) {
+            return new AuditCursor(Phase.OWNERS, 0, page.get(limit - 1).account());
+        }
+        for (BindingRow row :
+                shards.bindings().abandonedReservations(batch.shard, STALE_RESERVATION_SECONDS, 0, PAGE_SIZE)) {
+            String message = row.account() + " has been reserved for member " + row.member()
+                    + " for more than an hour: check the log of 'member serve'";
+            batch.anomalies.add(new Anomaly(Anomaly.Kind.STALE_RESERVATION, row.account(), row.member(), message));
+        }
+        return AuditCursor.startOf(Phase.FORMER_MEMBERS);
+    }
+
+    private AuditCursor scanFormerMembers(AuditBatch batch, int limit) throws ShardException {
+        List<FormerMembers> page = shards.audit().formerMembers(batch.shard, batch.cursor.account(), limit);
+        batch.rows += page.size();
+        for (FormerMembers row : page) {
+            if (row.members() > settings.audit().maxFormerMembers()) {
+                String message = row.members() + " members have unbound " + row.account() + " within "
+                        + AuditStore.FORMER_RETENTION_DAYS + " days";
+                batch.anomalies.add(new Anomaly(Anomaly.Kind.FREQUENT_REBINDING, row.account(), row.member(), message));
+            }
+        }
+        return page.size() < limit
+                ? AuditCursor.startOf(Phase.MEMBERS)
+                : new AuditCursor(Phase.FORMER_MEMBERS, 0, page.get(limit - 1).account());
+    }
+
+    private AuditCursor scanMembers(AuditBatch batch, int limit) throws ShardException {
+        List<MemberVersion> page = stores.all().isEmpty()
+                ? List.of()
+                : shards.members().versionsAfter(batch.shard, batch.cursor.member(), limit);
+        if (page.isEmpty()) {
+            return AuditCursor.startOf(Phase.DONE);
+        }
+        batch.rows += page.size();
+        List<MemberProfile> members = shards.members()
+                .getAll(batch.shard, page.stream().map(MemberVersion::member).toList());
+        for (String store : stores.all().keySet()) {
+            batch.attempt(store, members.size(), () -> batch.stale.addAll(compare(store, members)));
+        }
+        return new AuditCursor(Phase.MEMBERS, page.get(page.size() - 1).member(), batch.cursor.account());
     }
 
     private List<StaleMember> compare(String name, List<MemberProfile> members) throws DerivedStoreException {
@@ -152,40 +228,28 @@ public final class ConsistencyAudit {
     }
 
     /**
-     * Returns the current findings, up to {@value #MAX_FINDINGS}. A request in progress can look inconsistent, so check
-     * whether a finding {@link #persists(Finding) persists}.
+     * Returns the current findings of all shards, up to about {@value #MAX_FINDINGS}. Not throttled. A request in progress
+     * can look inconsistent, so check whether a finding {@link #persists(Finding) persists}.
      */
     public List<Finding> run() throws ShardException {
         List<Finding> findings = new ArrayList<>();
-        LookupBatcher owners = new LookupBatcher(findings, this::checkOwners);
-        LookupBatcher members = new LookupBatcher(findings, this::checkBindings);
         for (Shard shard : settings.shards().shards()) {
-            List<BindingRow> page = shards.audit().bindings(shard, Long.MIN_VALUE, "", PAGE_SIZE);
-            while (!page.isEmpty() && findings.size() < MAX_FINDINGS) {
-                for (BindingRow binding : page) {
-                    owners.add(settings.shards().ofAccount(binding.account()), binding);
-                }
-                BindingRow last = page.get(page.size() - 1);
-                page = shards.audit()
-                        .bindings(shard, last.member(), last.account().platform(), PAGE_SIZE);
+            AuditBatch batch = new AuditBatch(shard, AuditCursor.START);
+            while (batch.cursor.phase() != Phase.FORMER_MEMBERS
+                    && findings.size() + batch.findings.size() < MAX_FINDINGS) {
+                scan(batch, MAX_BATCH_ROWS);
+                batch.rethrow(ShardException.class);
             }
-            page = shards.audit().owners(shard, "", "", PAGE_SIZE);
-            while (!page.isEmpty() && findings.size() < MAX_FINDINGS) {
-                for (BindingRow ownership : page) {
-                    members.add(settings.shards().ofMember(ownership.member()), ownership);
-                }
-                Account last = page.get(page.size() - 1).account();
-                page = shards.audit().owners(shard, last.platform(), last.name(), PAGE_SIZE);
-            }
+            findings.addAll(batch.findings);
         }
-        owners.flush();
-        members.flush();
-        return findings.size() > MAX_FINDINGS ? findings.subList(0, MAX_FINDINGS) : findings;
+        return findings;
     }
 
-    /** Rechecks whether the account is still inconsistent in the same way. */
+    /** Rechecks whether the account is still inconsistent for this member. */
     public boolean persists(Finding finding) throws ShardException {
-        return finding.equals(recheck(finding));
+        Finding current = recheck(finding);
+        // Repairing one of two bindings without an owner turns the other into a duplicate.
+        return current != null && (current.kind() == Kind.ORPHANED_OWNER) == (finding.kind() == Kind.ORPHANED_OWNER);
     }
 
     /** Returns the current finding for the same account and member; null if they are consistent. */
@@ -210,7 +274,8 @@ public final class ConsistencyAudit {
         return new Finding(
                 owns ? Kind.ORPHANED_OWNER : owner == null ? Kind.MISSING_OWNER : Kind.DUPLICATE_BINDING,
                 account,
-                member);
+                member,
+                owner);
     }
 
     private List<@Nullable Finding> checkOwners(Shard shard, List<BindingRow> bound) throws ShardException {
@@ -232,47 +297,18 @@ public final class ConsistencyAudit {
         List<@Nullable Finding> check(Shard shard, List<BindingRow> pairs) throws ShardException;
     }
 
-    /**
-     * Batches lookups per shard, so that one query covers many accounts. A binding and its owner row are in different
-     * shards.
-     */
-    private static final class LookupBatcher {
-        private final Map<Shard, List<BindingRow>> pending = new HashMap<>();
-        private final List<Finding> findings;
-        private final BatchLookup lookup;
-        private int count;
-
-        LookupBatcher(List<Finding> findings, BatchLookup lookup) {
-            this.findings = findings;
-            this.lookup = lookup;
-        }
-
-        void add(Shard shard, BindingRow pair) throws ShardException {
-            List<BindingRow> pairs = pending.computeIfAbsent(shard, key -> new ArrayList<>());
-            pairs.add(pair);
-            count++;
-            if (pairs.size() == PAGE_SIZE) {
-                check(shard, pairs);
-                pairs.clear();
-                count -= PAGE_SIZE;
-            } else if (count == MAX_PENDING) {
-                flush();
+    /** Compares rows with their counterparts in other shards, with one query for many rows. */
+    private static void crossCheck(
+            AuditBatch batch, List<BindingRow> page, Function<BindingRow, Shard> otherShard, BatchLookup lookup) {
+        batch.rows += page.size();
+        page.stream().collect(Collectors.groupingBy(otherShard)).forEach((shard, rows) -> {
+            for (int i = 0; i < rows.size(); i += PAGE_SIZE) {
+                List<BindingRow> part = rows.subList(i, Math.min(rows.size(), i + PAGE_SIZE));
+                batch.attempt("group " + shard.group(), part.size(), () -> lookup.check(shard, part).stream()
+                        .filter(Objects::nonNull)
+                        .forEach(batch.findings::add));
             }
-        }
-
-        void flush() throws ShardException {
-            for (Map.Entry<Shard, List<BindingRow>> item : pending.entrySet()) {
-                check(item.getKey(), item.getValue());
-            }
-            pending.clear();
-            count = 0;
-        }
-
-        private void check(Shard shard, List<BindingRow> pairs) throws ShardException {
-            if (!pairs.isEmpty()) {
-                lookup.check(shard, pairs).stream().filter(Objects::nonNull).forEach(findings::add);
-            }
-        }
+        });
     }
 
     /**
@@ -281,35 +317,42 @@ public final class ConsistencyAudit {
      * @return whether it was repaired; an account with two members is locked until an operator resolves it
      */
     public boolean repair(Finding finding) throws ShardException {
-        boolean fixed = fix(finding);
-        // An account that was rebound during the audit briefly looks the same.
-        if (!fixed && recheck(finding) != null) {
-            shards.audit().lock(finding.account());
+        // An account that was rebound during the audit briefly looks like a duplicate.
+        boolean fixed = fix(finding) || recheck(finding) == null;
+        Account account = finding.account();
+        Shard shard = settings.shards().ofAccount(account);
+        String kind = fixed ? finding.kind().label() : AuditStore.DUPLICATE_BINDING;
+        // Record it first: only a recorded duplicate is ever unlocked. For the same reason, leave it to
+        // unlockIfResolved to mark a duplicate as repaired.
+        boolean resolved = !kind.equals(AuditStore.DUPLICATE_BINDING);
+        shards.audit().recordFinding(shard, kind, account, finding.member(), resolved, "audit");
+        if (!fixed) {
+            shards.audit().lock(account);
+        } else if (!resolved) {
+            unlockIfResolved(account, shards.audit().duplicates(shard).getOrDefault(account, List.of()));
         }
-        shards.audit().recordFinding(finding.kind().label(), finding.account(), finding.member(), fixed, "audit");
         return fixed;
     }
 
-    /**
-     * Unlocks accounts that one of their two members has since unbound.
-     *
-     * @param findings the findings of a complete {@link #run}
-     */
-    public void unlockAllExcept(List<Finding> findings) throws ShardException {
-        if (findings.size() >= MAX_FINDINGS) {
-            return;
-        }
-        Set<Account> conflicting = findings.stream()
-                .filter(item -> item.kind() == Kind.DUPLICATE_BINDING)
-                .map(Finding::account)
-                .collect(Collectors.toSet());
-        for (Shard shard : settings.shards().shards()) {
-            for (BindingRow locked : shards.audit().locked(shard)) {
-                if (!conflicting.contains(locked.account())) {
-                    shards.audit().unlock(locked.account());
-                }
+    /** Unlocks the accounts of the batch's shard that all but one of their members have since unbound. */
+    void unlockResolved(AuditBatch batch) throws ShardException {
+        shards.audit()
+                .duplicates(batch.shard)
+                .forEach((account, members) ->
+                        batch.attempt(account.toString(), 1, () -> unlockIfResolved(account, members)));
+    }
+
+    private void unlockIfResolved(Account account, List<Long> members) throws ShardException {
+        for (long member : members) {
+            if (!shards.bindings().restore(account, member)) {
+                // Restoring an earlier member may have unlocked it.
+                shards.audit().lock(account);
+                return;
             }
         }
+        shards.audit().unlock(account);
+        // The owner row was kept while it was locked, even if the owner unbound the account.
+        bindings.settle(account);
     }
 
     private boolean fix(Finding finding) throws ShardException {

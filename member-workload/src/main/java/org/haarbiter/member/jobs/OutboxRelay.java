@@ -204,7 +204,9 @@ public final class OutboxRelay implements AutoCloseable {
                 }
                 finishAbandoned(shard, unreachableGroups);
             } catch (ShardException e) {
-                unreachableGroups.add(e.group());
+                if (!e.isLockConflict()) {
+                    unreachableGroups.add(e.group());
+                }
                 LOG.info("cannot finish the periodic cleanup of {}; will retry: {}", shard, e.getMessage());
             } catch (RuntimeException e) {
                 // A scheduled task that throws is never run again.
@@ -266,7 +268,9 @@ public final class OutboxRelay implements AutoCloseable {
                     finisher.finish(pair);
                 } catch (ShardException e) {
                     skipped++;
-                    unreachableGroups.add(e.group());
+                    if (!e.isLockConflict()) {
+                        unreachableGroups.add(e.group());
+                    }
                     LOG.info("cannot finish abandoned requests in group {}; will retry: {}", e.group(), e.getMessage());
                 }
             }

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param stores the derived stores
  * @param traffic the callers and their rate limits
  * @param shutdownDelayMillis how long the service accepts requests after SIGTERM, while it reports that it is not ready
- * @param thresholds the thresholds above which an audit reports an anomaly
+ * @param audit the settings of the audit
  * @param log the log level and format
  */
 public record MemberSettings(
@@ -42,7 +42,7 @@ public record MemberSettings(
         DerivedTargets stores,
         TrafficRules traffic,
         int shutdownDelayMillis,
-        AnomalyThresholds thresholds,
+        Audit audit,
         LogSettings log) {
     /**
      * How the service connects to the groups.
@@ -99,7 +99,7 @@ public record MemberSettings(
                 new DerivedTargets(stores.site(), stores.caches(), stores.search(), List.of()),
                 traffic,
                 shutdownDelayMillis,
-                thresholds,
+                audit,
                 log);
     }
 
@@ -156,12 +156,14 @@ public record MemberSettings(
     public record Stream(String name, List<HostPort> nameServers, String topic, ClientSecurity security) {}
 
     /**
-     * The thresholds above which an audit reports an anomaly.
+     * The thresholds above which an audit reports an anomaly, and its speed.
      *
      * @param maxAccounts the maximum number of accounts per member
      * @param maxFormerMembers the maximum number of members that unbind the same account within 30 days
+     * @param threads the number of shards that one process audits at a time
+     * @param rowsPerSecond the maximum average rate of one process
      */
-    public record AnomalyThresholds(int maxAccounts, int maxFormerMembers) {}
+    public record Audit(int maxAccounts, int maxFormerMembers, int threads, int rowsPerSecond) {}
 
     /** The display name of a site's cache. */
     public static String cacheName(String site) {
@@ -272,8 +274,11 @@ public record MemberSettings(
                         streams(root, consumerOnly)),
                 TrafficRules.read(root),
                 root.intAt("shutdown-delay-millis", 0, 0, 30_000),
-                new AnomalyThresholds(
-                        audit.intAt("max-accounts", 10, 1, 1_000), audit.intAt("max-former-members", 2, 1, 1_000)),
+                new Audit(
+                        audit.intAt("max-accounts", 10, 1, 1_000),
+                        audit.intAt("max-former-members", 2, 1, 1_000),
+                        audit.intAt("threads", 4, 1, 16),
+                        audit.intAt("rows-per-second", 20_000, 1, 1_000_000)),
                 LogSettings.read(root.section("log")));
     }
 

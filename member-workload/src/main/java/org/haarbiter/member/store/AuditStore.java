@@ -18,6 +18,9 @@ public final class AuditStore {
     /** The number of days for which an account's former members are kept. */
     public static final int FORMER_RETENTION_DAYS = 30;
 
+    /** The kind of finding for which an account is locked. */
+    public static final String DUPLICATE_BINDING = "duplicate-binding";
+
     private static final int PAGE_SIZE = 1_000;
     private static final String SELECT_LOCKED =
             "SELECT platform, account, member_id, token FROM {}.owner WHERE settled=" + BindingStore.LOCKED;
@@ -99,9 +102,14 @@ public final class AuditStore {
         updateOwner(account, "settled=" + BindingStore.LOCKED + " WHERE");
     }
 
-    /** Unlocks an account; does nothing if it isn't locked. */
+    /** Unlocks an account if it is locked, and marks its duplicate bindings as repaired. */
     public void unlock(Account account) throws ShardException {
         updateOwner(account, "settled=1 WHERE settled=" + BindingStore.LOCKED + " AND");
+        Shard shard = shards.ofAccount(account);
+        String sql = "UPDATE {}.finding SET repaired=TRUE WHERE platform=? AND account=? AND kind=?";
+        Object unused = executor.autoCommit(
+                shard,
+                connection -> update(connection, shard, sql, account.platform(), account.name(), DUPLICATE_BINDING));
     }
 
     private void updateOwner(Account account, String clause) throws ShardException {
@@ -122,20 +130,38 @@ public final class AuditStore {
                 .isEmpty();
     }
 
-    /** The accounts of a shard that are {@link #lock locked}. */
-    public List<BindingRow> locked(Shard shard) throws ShardException {
-        return executor.query(shard, BindingRow::read, SELECT_LOCKED);
+    /** The shard's accounts with an unresolved duplicate binding, and the members that were bound but not the owner. */
+    public Map<Account, List<Long>> duplicates(Shard shard) throws ShardException {
+        return executor
+                .query(
+                        shard,
+                        BindingRow::read,
+                        "SELECT platform, account, member_id, '' FROM {}.finding WHERE kind=? AND NOT repaired",
+                        DUPLICATE_BINDING)
+                .stream()
+                .collect(Collectors.groupingBy(
+                        BindingRow::account, Collectors.mapping(BindingRow::member, Collectors.toList())));
     }
 
-    /** Stores an audit's finding in the first shard, for operators. A repeated finding replaces the earlier one. */
-    public void recordFinding(String kind, Account account, long member, boolean fixed, String reason)
+    /** The number of the shard's unresolved findings, by kind. */
+    public Map<String, Long> countUnresolved(Shard shard) throws ShardException {
+        return executor
+                .query(
+                        shard,
+                        row -> Map.entry(row.getString(1), row.getLong(2)),
+                        "SELECT kind, COUNT(*) FROM {}.finding WHERE NOT repaired GROUP BY kind")
+                .stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
+    }
+
+    /** Stores an audit's finding. A repeated finding replaces the earlier one. */
+    public void recordFinding(Shard shard, String kind, Account account, long member, boolean fixed, String reason)
             throws ShardException {
-        Shard first = shards.shards().get(0);
         Object unused = executor.autoCommit(
-                first,
+                shard,
                 connection -> update(
                         connection,
-                        first,
+                        shard,
                         "REPLACE INTO {}.finding (platform, account, member_id, kind, repaired, reason) VALUES (?, ?, ?, ?, ?, ?)",
                         account.platform(),
                         account.name(),
@@ -145,34 +171,45 @@ public final class AuditStore {
                         reason));
     }
 
-    /** Deletes the former members that unbound their account more than {@value #FORMER_RETENTION_DAYS} days ago. */
-    public void purgeFormerMembers(Shard shard) throws ShardException {
+    /**
+     * Deletes the former members that unbound their account more than {@value #FORMER_RETENTION_DAYS} days ago, and the
+     * anomalies that the current pass of the scheduled audit has not found again.
+     */
+    public void purge(Shard shard) throws ShardException {
+        deleteAll(shard, "{}.former_member WHERE at < NOW(3) - INTERVAL ? DAY", FORMER_RETENTION_DAYS);
+        deleteAll(
+                shard,
+                "{}.finding WHERE NOT repaired AND kind<>? AND at < (SELECT started_at FROM {}.audit_progress)",
+                DUPLICATE_BINDING);
+    }
+
+    private void deleteAll(Shard shard, String rows, Object value) throws ShardException {
         int deleted = PAGE_SIZE;
         while (deleted == PAGE_SIZE) {
             deleted = executor.autoCommit(
-                    shard,
-                    connection -> update(
-                            connection,
-                            shard,
-                            "DELETE FROM {}.former_member WHERE at < NOW(3) - INTERVAL ? DAY LIMIT ?",
-                            FORMER_RETENTION_DAYS,
-                            PAGE_SIZE));
+                    shard, connection -> update(connection, shard, "DELETE FROM " + rows + " LIMIT ?", value, PAGE_SIZE));
         }
     }
 
-    /**
-     * The accounts that more than {@code members} members have unbound in the last {@value #FORMER_RETENTION_DAYS}
-     * days.
-     */
-    public List<FormerMembers> formerMembers(Shard shard, int members, int limit) throws ShardException {
+    /** The next page of accounts after this one, with their former members of the last {@value #FORMER_RETENTION_DAYS} days. */
+    public List<FormerMembers> formerMembers(Shard shard, Account after, int limit) throws ShardException {
         return executor.query(
                 shard,
                 row -> new FormerMembers(
                         new Account(row.getString(1), row.getString(2)), row.getInt(3), row.getLong(4)),
-                "SELECT platform, account, COUNT(*), MAX(member_id) FROM {}.former_member WHERE at >= NOW(3) - INTERVAL ? DAY"
-                        + " GROUP BY platform, account HAVING COUNT(*) > ? LIMIT ?",
+                "SELECT platform, account, SUM(at >= NOW(3) - INTERVAL ? DAY), MAX(member_id) FROM {}.former_member"
+                        + " WHERE platform > ? OR (platform = ? AND account > ?)"
+                        + " GROUP BY platform, account ORDER BY platform, account LIMIT ?",
                 FORMER_RETENTION_DAYS,
-                members,
+                after.platform(),
+                after.platform(),
+                after.name(),
                 limit);
+    }
+
+    /** The number of a member's bindings up to and including this platform. */
+    public int countBindings(Shard shard, long member, String platform) throws ShardException {
+        String sql = "SELECT COUNT(*) FROM {}.binding WHERE member_id=? AND platform <= ?";
+        return executor.query(shard, row -> row.getInt(1), sql, member, platform).get(0);
     }
 }

@@ -59,7 +59,7 @@ public final class BindingStore implements Bindings.Steps {
     @Override
     public Owner reserve(Account account, long member, String token) throws ShardException {
         Shard shard = shards.ofAccount(account);
-        return executor.autoCommit(shard, connection -> {
+        return executor.write(shard, account, Step.FIRST, false, connection -> {
             while (true) {
                 long reservation = ThreadLocalRandom.current().nextLong();
                 if (insert(
@@ -118,8 +118,9 @@ public final class BindingStore implements Bindings.Steps {
     @Override
     public void release(Account account, long member, String token) throws ShardException {
         Shard shard = shards.ofAccount(account);
-        Object unused = executor.execute(
+        Object unused = executor.write(
                 shard,
+                account,
                 Step.NEXT,
                 false,
                 connection -> update(
@@ -204,7 +205,7 @@ public final class BindingStore implements Bindings.Steps {
                         token,
                         bindRequest(account),
                         Result.BOUND.name());
-        return executor.execute(shard, Step.NEXT, true, connection -> {
+        return executor.write(shard, member, Step.NEXT, true, connection -> {
             Result rejection = Result.NO_MEMBER;
             try {
                 Long version = queryLong(connection, shard, statements.sql(), statements.values());
@@ -228,8 +229,9 @@ public final class BindingStore implements Bindings.Steps {
     @Override
     public BindResponse decideWithoutReservation(long member, Account account, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
-        return executor.execute(
+        return executor.write(
                 shard,
+                member,
                 Step.NEXT,
                 false,
                 connection -> rejectUnlessBound(connection, shard, member, account, token, Result.HELD));
@@ -271,7 +273,7 @@ public final class BindingStore implements Bindings.Steps {
     public UnbindResponse unbind(long member, Account account, String key) throws ShardException {
         Shard shard = shards.ofMember(member);
         String request = "unbind " + account;
-        return executor.execute(shard, connection -> {
+        return executor.write(shard, member, Step.FIRST, true, connection -> {
             Long version = MemberStore.lock(connection, shard, member);
             String token = token(connection, shard, "binding", member, account);
             if (version != null && token != null) {
@@ -325,7 +327,7 @@ public final class BindingStore implements Bindings.Steps {
     @Override
     public TokenState resolveToken(long member, Account account, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
-        return executor.execute(shard, Step.NEXT, false, connection -> {
+        return executor.write(shard, member, Step.NEXT, false, connection -> {
             // The attempt row of an old binding has been purged, but the binding still exists.
             if (bound(connection, shard, member, account, token)) {
                 return TokenState.BOUND;

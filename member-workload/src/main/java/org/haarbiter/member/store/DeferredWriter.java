@@ -62,24 +62,33 @@ final class DeferredWriter implements AutoCloseable {
     private void write(String group, List<DeferredWrite> writes) {
         try {
             for (int i = 0; i < writes.size(); i += BATCH_SIZE) {
-                List<DeferredWrite> batch = writes.subList(i, Math.min(writes.size(), i + BATCH_SIZE));
-                Object unused = executor.execute(
-                        batch.get(0).shard(),
-                        Step.NEXT,
-                        true,
-                        connection -> update(
-                                connection,
-                                batch.get(0).shard(),
-                                batch.stream()
-                                        .map(DeferredWrite::sql)
-                                        .collect(Collectors.joining(";", BEGIN + ";", "")),
-                                batch.stream()
-                                        .flatMap(item -> item.values().stream())
-                                        .toArray()));
+                writeBatch(writes.subList(i, Math.min(writes.size(), i + BATCH_SIZE)));
             }
         } catch (ShardException | RuntimeException e) {
             // Keep the only writer thread alive.
             LOG.info("cannot write {} deferred updates to group {}: {}", writes.size(), group, e.getMessage());
+        }
+    }
+
+    private void writeBatch(List<DeferredWrite> batch) throws ShardException {
+        Shard shard = batch.get(0).shard();
+        String sql = batch.stream().map(DeferredWrite::sql).collect(Collectors.joining(";", BEGIN + ";", ""));
+        Object[] values = batch.stream().flatMap(item -> item.values().stream()).toArray();
+        try {
+            Object unused = executor.executeUnlessLocked(
+                    shard, Step.NEXT, true, connection -> update(connection, shard, sql, values));
+        } catch (ShardException e) {
+            if (!e.isLockConflict()) {
+                throw e;
+            }
+            if (batch.size() == 1) {
+                LOG.info("skipped a deferred update of a locked row in {}", shard);
+                return;
+            }
+            // A retry of the whole batch would keep all of its other rows locked while it waits.
+            for (DeferredWrite write : batch) {
+                writeBatch(List.of(write));
+            }
         }
     }
 

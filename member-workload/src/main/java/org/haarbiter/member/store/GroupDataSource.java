@@ -34,6 +34,10 @@ final class GroupDataSource implements DataSource {
             // Local time is ambiguous when daylight saving time ends.
             + ",time_zone='%2B00:00'";
 
+    /** Altering a large table takes much longer than any request. */
+    private static final String SCHEMA_CHANGE_OPTIONS =
+            "?connectTimeout=5000&socketTimeout=3600000&useLocalSessionState=true&openTelemetry=DISABLED";
+
     /** How long connection attempts continue after a caller's request. A caller waits at most a second. */
     private static final long DEMAND_WINDOW_NANOS = 2_000_000_000;
 
@@ -47,6 +51,7 @@ final class GroupDataSource implements DataSource {
 
     private final DnsResolver resolver;
     private final HostPort target;
+    private final String options;
     private final @Nullable CaTrustStore trustStore;
     private final Properties account = new Properties();
 
@@ -65,11 +70,25 @@ final class GroupDataSource implements DataSource {
         this.resolver = resolver;
         this.trustStore = trustStore;
         this.target = target;
+        this.options = OPTIONS;
         account.setProperty("user", credentials.user());
         account.setProperty("password", credentials.password());
         account.setProperty("sslMode", trustStore == null ? "PREFERRED" : "VERIFY_IDENTITY");
         account.setProperty("allowPublicKeyRetrieval", Boolean.toString(trustStore == null));
         account.setProperty("fallbackToSystemTrustStore", "false");
+    }
+
+    private GroupDataSource(GroupDataSource original, String options) {
+        this.resolver = original.resolver;
+        this.trustStore = original.trustStore;
+        this.target = original.target;
+        this.options = options;
+        account.putAll(original.account);
+    }
+
+    /** A data source for the same group whose statements may take an hour. */
+    DataSource forSchemaChanges() {
+        return new GroupDataSource(this, SCHEMA_CHANGE_OPTIONS);
     }
 
     /** Records that a caller is waiting for a connection. */
@@ -124,7 +143,7 @@ final class GroupDataSource implements DataSource {
             }
         }
         lastAddress = address;
-        return connectUnlessMoved("jdbc:mysql://" + new HostPort(address, target.port()) + "/" + OPTIONS, properties);
+        return connectUnlessMoved("jdbc:mysql://" + new HostPort(address, target.port()) + "/" + options, properties);
     }
 
     /**

@@ -109,6 +109,10 @@ final class GroupPool {
         return pool;
     }
 
+    DataSource schemaChangeSource() {
+        return source.forSchemaChanges();
+    }
+
     /**
      * Makes one attempt.
      *

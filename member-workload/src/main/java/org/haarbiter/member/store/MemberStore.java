@@ -19,12 +19,14 @@ import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.store.GroupPool.Step;
 import org.haarbiter.member.store.ShardSql.Statements;
 import org.jspecify.annotations.Nullable;
 
 /** Reads, creates and versions the members. Every change is added to the outbox in the same transaction. Thread-safe. */
 public final class MemberStore {
-    static final String LOCK_MEMBER = BEGIN + ";SELECT version FROM {}.member WHERE member_id=? FOR UPDATE";
+    /** Does not wait in the server; see {@link RowLockQueue}. */
+    static final String LOCK_MEMBER = BEGIN + ";SELECT version FROM {}.member WHERE member_id=? FOR UPDATE NOWAIT";
 
     private record MemberRow(
             long member,
@@ -51,7 +53,7 @@ public final class MemberStore {
                         .with("INSERT INTO {}.member (member_id, version, token) VALUES (?, 1, ?)", member, token),
                 member,
                 "1");
-        return executor.execute(shard, connection -> {
+        return executor.write(shard, member, Step.FIRST, true, connection -> {
             if (insert(connection, shard, statements.sql(), statements.values())) {
                 return 1L;
             }
@@ -67,7 +69,7 @@ public final class MemberStore {
      */
     public void advanceVersionPast(long member, long version) throws ShardException {
         Shard shard = shards.ofMember(member);
-        Object unused = executor.execute(shard, connection -> {
+        Object unused = executor.write(shard, member, Step.FIRST, true, connection -> {
             Long current = lock(connection, shard, member);
             return current == null || current > version
                     ? 0

@@ -6,7 +6,6 @@ import static org.haarbiter.member.store.ShardSql.run;
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
 import java.io.IOException;
-import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
@@ -73,9 +72,10 @@ final class ShardExecutor implements AutoCloseable {
     private final long graceNanos;
     private final @Nullable CaTrustStore trustStore;
     private final DnsResolver resolver;
+    private final RowLockQueue rowLocks;
     private final Map<String, GroupPool> groups = new ConcurrentHashMap<>();
 
-    /** The shards verified to have been created for their configured buckets. */
+    /** The shards that have passed {@link ShardSchema#checkCurrent}. */
     private final Set<Shard> verifiedShards = ConcurrentHashMap.newKeySet();
 
     private final ScheduledThreadPoolExecutor housekeeper =
@@ -94,6 +94,7 @@ final class ShardExecutor implements AutoCloseable {
                 ? null
                 : new CaTrustStore(settings.access().ca());
         this.graceNanos = TimeUnit.MILLISECONDS.toNanos(graceMillis);
+        this.rowLocks = new RowLockQueue(graceNanos);
         this.resolver = new DnsResolver(settings.access().dns());
         var unused = evictor.scheduleWithFixedDelay(
                 () -> groups.values().forEach(GroupPool::evict),
@@ -146,34 +147,37 @@ final class ShardExecutor implements AutoCloseable {
     }
 
     <T> T execute(Shard shard, Step step, boolean transaction, Work<T> work) throws ShardException {
-        return execute(shard.group(), step, transaction, connection -> {
-            if (!verifiedShards.contains(shard)) {
-                checkBuckets(connection, shard);
-            }
-            return work.run(connection);
-        });
+        return rowLocks.retry(() -> executeUnlessLocked(shard, step, transaction, work));
     }
 
     /**
-     * Checks that the shard was created for its configured buckets. Otherwise members would appear missing, and their
-     * accounts free.
+     * Runs work that writes the rows of one member or account. It uses at most one connection for them, however many
+     * requests arrive while they are locked.
+     *
+     * @param key the member's ID, or the account
      */
-    private void checkBuckets(Connection connection, Shard shard) throws SQLException {
-        String expected = settings.shards().describeBuckets(shard);
-        for (String actual : queryList(
-                connection,
-                shard,
-                row -> row.getString(1),
-                "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA=? AND TABLE_NAME='member'",
-                shard.schema())) {
-            if (!actual.isEmpty() && !actual.equals(expected)) {
-                throw new SettingsException(
-                        "shard " + shard + ": " + expected + " in the settings (must be " + actual
-                                + ", for which it was created: 'buckets', 'schemas' and 'count' cannot be changed)",
-                        null);
-            }
-            verifiedShards.add(shard);
+    <T> T write(Shard shard, Object key, Step step, boolean transaction, Work<T> work) throws ShardException {
+        return rowLocks.serialize(shard.group(), key, () -> executeUnlessLocked(shard, step, transaction, work));
+    }
+
+    /** Fails at the first lock conflict. For an unusable schema, the exception's cause is a {@link SettingsException}. */
+    <T> T executeUnlessLocked(Shard shard, Step step, boolean transaction, Work<T> work) throws ShardException {
+        try {
+            return execute(shard.group(), step, transaction, connection -> {
+                if (!verifiedShards.contains(shard)) {
+                    ShardSchema.checkCurrent(connection, shard, settings.shards().describeBuckets(shard));
+                    verifiedShards.add(shard);
+                }
+                return work.run(connection);
+            });
+        } catch (SettingsException e) {
+            group(shard.group()).onResponse();
+            throw new ShardException(shard.group(), false, String.valueOf(e.getMessage()), e);
         }
+    }
+
+    <T> T withoutSchemaCheck(Shard shard, Work<T> work) throws ShardException {
+        return execute(shard.group(), Step.FIRST, false, work);
     }
 
     private <T> T execute(String name, Step step, boolean transaction, Work<T> work) throws ShardException {
@@ -201,6 +205,12 @@ final class ShardExecutor implements AutoCloseable {
                     return result;
                 } catch (ShardException e) {
                     unknown |= e.outcomeUnknown();
+                    if (e.getCause() instanceof SQLException cause
+                            && ShardSql.LOCK_ERRORS.contains(cause.getErrorCode())) {
+                        // The group has responded, and the request must not keep its slot while it waits.
+                        group.onResponse();
+                        throw ShardException.lockConflict(name, unknown, String.valueOf(e.getMessage()), cause);
+                    }
                     waitsForOutage = waitsForOutage || outageWaiters.tryAcquire();
                     if (!waitsForOutage || System.nanoTime() >= deadline) {
                         probeIfDown(name, group);

@@ -8,6 +8,7 @@ import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import org.haarbiter.member.core.Shard;
 import org.jspecify.annotations.Nullable;
 
@@ -15,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 final class ShardSql {
     static final int ER_DUP_ENTRY = 1062;
     static final String BEGIN = "START TRANSACTION";
+
+    /** ER_LOCK_WAIT_TIMEOUT, ER_LOCK_DEADLOCK and ER_LOCK_NOWAIT. */
+    static final Set<Integer> LOCK_ERRORS = Set.of(1205, 1213, 3572);
 
     /** Statements sent in one round trip. The first failure ends the batch. */
     static final class Statements {

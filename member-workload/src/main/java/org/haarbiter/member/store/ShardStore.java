@@ -4,9 +4,7 @@ import static org.haarbiter.member.store.ShardSql.queryLong;
 import static org.haarbiter.member.store.ShardSql.update;
 
 import java.io.IOException;
-import java.util.List;
 import javax.sql.DataSource;
-import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.core.ShardMap;
@@ -84,22 +82,19 @@ public final class ShardStore implements AutoCloseable {
         });
     }
 
-    /**
-     * The shard that stores data common to all shards.
-     *
-     * @param source its data source
-     */
-    public record MetadataShard(DataSource source, String schema) {}
+    /** The connection pool of a shard's group, for a library that runs its own statements. */
+    public DataSource dataSource(Shard shard) {
+        return executor.group(shard.group()).dataSource();
+    }
 
     /** Returns once the shard's primary has responded to a statement that does nothing. */
     public void ping(Shard shard) throws ShardException {
         Object unused = executor.autoCommit(shard, connection -> update(connection, shard, "DO 0"));
     }
 
-    /** The first shard. */
-    public MetadataShard metadataShard() {
-        Shard first = shards.shards().get(0);
-        return new MetadataShard(executor.group(first.group()).dataSource(), first.schema());
+    /** The progress of the scheduled audit. */
+    public AuditProgressStore auditProgress() {
+        return new AuditProgressStore(executor);
     }
 
     /** Updates a shard directly, bypassing the binding protocol and the outbox. */
@@ -107,28 +102,9 @@ public final class ShardStore implements AutoCloseable {
         Object unused = executor.autoCommit(shard, connection -> update(connection, shard, sql, values));
     }
 
-    /**
-     * Checks the shard's buckets without changing anything.
-     *
-     * @throws SettingsException if the shard was created for different buckets than configured
-     */
-    public void check(Shard shard) throws ShardException {
-        Object unused = executor.autoCommit(shard, connection -> shard);
-    }
-
-    /** Creates a shard's schema and tables if they are missing. */
-    public void applySchema(Shard shard, List<String> statements) throws ShardException {
-        Object unused = executor.autoCommit(shard, connection -> {
-            for (String statement : statements) {
-                update(
-                        connection,
-                        shard,
-                        statement
-                                .replace("{schema}", shard.schema())
-                                .replace("{buckets}", shards.describeBuckets(shard)));
-            }
-            return 0;
-        });
+    /** The versions of the shards' schemas. */
+    public SchemaManager schemas() {
+        return new SchemaManager(executor, shards);
     }
 
     @Override

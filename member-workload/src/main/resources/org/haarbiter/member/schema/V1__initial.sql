@@ -1,6 +1,5 @@
 -- Version 1 of a shard's schema. Every statement is idempotent, and every table declares its collation, because
 -- the database may have been created with another one. The member table's comment records the shard's buckets.
-CREATE DATABASE IF NOT EXISTS {schema} CHARACTER SET utf8mb4 COLLATE utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS {schema}.member (
   member_id BIGINT NOT NULL PRIMARY KEY,
   version BIGINT NOT NULL,
@@ -61,7 +60,7 @@ CREATE TABLE IF NOT EXISTS {schema}.former_member (
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account, member_id),
   KEY (at)) COLLATE utf8mb4_bin;
--- Audit findings. Only the table in the first shard is used.
+-- Audit findings. Each is in its account's shard, except too-many-accounts, which is in its member's.
 CREATE TABLE IF NOT EXISTS {schema}.finding (
   platform VARCHAR(20) NOT NULL,
   account VARCHAR(100) NOT NULL,
@@ -71,6 +70,19 @@ CREATE TABLE IF NOT EXISTS {schema}.finding (
   reason MEDIUMTEXT NOT NULL,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (platform, account, member_id, kind)) COLLATE utf8mb4_bin;
+-- One row: how far the scheduled audit of this shard has come. batch counts the saved batches.
+CREATE TABLE IF NOT EXISTS {schema}.audit_progress (
+  id TINYINT NOT NULL PRIMARY KEY,
+  batch BIGINT NOT NULL DEFAULT 0,
+  phase VARCHAR(20) NOT NULL DEFAULT 'BINDINGS',
+  member_id BIGINT NOT NULL DEFAULT 0,
+  platform VARCHAR(20) NOT NULL DEFAULT '',
+  account VARCHAR(100) NOT NULL DEFAULT '',
+  skipped_rows BIGINT NOT NULL DEFAULT 0,
+  leased_until TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
+  started_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
+  finished_at TIMESTAMP(3) NULL) COLLATE utf8mb4_bin;
+INSERT IGNORE INTO {schema}.audit_progress (id) VALUES (1);
 -- Scheduled jobs that run on one service instance at a time, and the instance that is running each.
 CREATE TABLE IF NOT EXISTS {schema}.job (
   task_name VARCHAR(100) NOT NULL,

@@ -91,9 +91,9 @@ class MemberIT {
         assertThat(request(fleet, "PUT", "/members/" + first + "/accounts/it/anna", "it-key-1"))
                 .contains("\"version\":2");
         assertThat(request(fleet, "PUT", "/members/" + second + "/accounts/it/anna", "it-key-1"))
-                .contains("was already used");
+                .contains("belongs to another member");
         assertThat(request(fleet, "PUT", "/members/" + first + "/accounts/other/berta", "it-key-1"))
-                .contains("was already used");
+                .contains("was used for a different request");
         assertThat(get(fleet, "/accounts/it/anna")).contains(first);
         assertThat(get(fleet, "/accounts/other/berta")).contains("no member is bound to");
     }

@@ -34,12 +34,14 @@ import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.Bindings.TokenState;
 import org.haarbiter.member.derived.DerivedStores;
-import org.haarbiter.member.jobs.AnomalyReport;
+import org.haarbiter.member.jobs.Anomaly;
+import org.haarbiter.member.jobs.AuditReport;
 import org.haarbiter.member.jobs.ConsistencyAudit;
 import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
 import org.haarbiter.member.jobs.ConsistencyAudit.Kind;
 import org.haarbiter.member.jobs.CorruptionInjector;
 import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.jobs.ShardAuditor;
 import org.haarbiter.member.load.LedgerChecker;
 import org.haarbiter.member.load.LedgerEntry;
 import org.haarbiter.member.settings.MemberSettings;
@@ -174,14 +176,24 @@ class MemberShardsIT {
                 withoutStores,
                 shards,
                 new ConsistencyAudit(withoutStores, shards, bindings, register(new DerivedStores(withoutStores))));
-        verifyAuditFindsCorruption(settings, shards, bindings);
-        verifyAnomalyReport(settings, shards, bindings);
-        verifyRecoveredGroupIsUsedAgain(withoutStores, primary);
+        verifyAuditFindsCorruption(withoutStores, shards, bindings);
+        verifyAnomalyReport(withoutStores, shards, bindings);
+        verifyRecoveredGroupIsUsedAgain(
+                MemberSettings.read(Files.writeString(plainFile, Files.readString(plainFile).replace(":18083", ":18084"))), primary);
         verifyBucketChangeIsRejected(primary);
     }
 
+    private static AuditReport runAudit(MemberSettings settings, ConsistencyAudit audit, boolean repair)
+            throws InterruptedException {
+        AuditReport report = new ShardAuditor(settings.audit(), audit, repair, Duration.ZERO)
+                .auditAll(settings.shards().shards());
+        assertThat(report.unchecked()).isEmpty();
+        return report;
+    }
+
     private void verifyAnomalyReport(MemberSettings settings, ShardStore shards, Bindings bindings) throws Exception {
-        AnomalyReport report = new AnomalyReport(settings, shards);
+        ConsistencyAudit audit = new ConsistencyAudit(settings, shards, bindings, register(new DerivedStores(settings)));
+        Callable<List<Anomaly>> anomalies = () -> runAudit(settings, audit, false).anomalies();
         Account reusedAccount = new Account("wanders", "dora");
         for (long member = 100; member <= 102; member++) {
             assertThat(shards.members().create(member, "m" + member)).isEqualTo(1);
@@ -196,28 +208,27 @@ class MemberShardsIT {
                             .result())
                     .isEqualTo(Result.BOUND);
         }
-        await("the former members are recorded", () -> report.find().size() == 2);
-        assertThat(report.find())
-                .extracting(AnomalyReport.Anomaly::message)
+        await("the former members are recorded", () -> anomalies.call().size() == 2);
+        assertThat(anomalies.call())
+                .extracting(Anomaly::message)
                 .containsExactlyInAnyOrder(
                         "3 members have unbound wanders:dora within 30 days", "member 101 has more than 10 accounts");
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
                 "UPDATE {}.former_member SET at=at - INTERVAL 31 DAY WHERE member_id=100");
-        assertThat(report.find())
-                .extracting(AnomalyReport.Anomaly::kind)
-                .containsExactly(AnomalyReport.Kind.TOO_MANY_ACCOUNTS);
-        report.record(report.find());
+        assertThat(anomalies.call())
+                .extracting(Anomaly::kind)
+                .containsExactly(Anomaly.Kind.TOO_MANY_ACCOUNTS);
 
         assertThat(shards.bindings().reserve(reusedAccount, 102, "dies").settled())
                 .isFalse();
-        assertThat(report.find()).hasSize(1);
+        assertThat(anomalies.call()).hasSize(1);
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
                 "UPDATE {}.owner SET reserved_at=reserved_at - INTERVAL 61 MINUTE WHERE token='dies'");
-        assertThat(report.find())
-                .extracting(AnomalyReport.Anomaly::kind)
-                .contains(AnomalyReport.Kind.STALE_RESERVATION);
+        assertThat(anomalies.call())
+                .extracting(Anomaly::kind)
+                .contains(Anomaly.Kind.STALE_RESERVATION);
     }
 
     private void verifyAuditFindsCorruption(MemberSettings settings, ShardStore shards, Bindings bindings)
@@ -241,7 +252,7 @@ class MemberShardsIT {
         URI account = serve(settings, shards)
                 .resolve("/accounts/" + duplicate.account().platform() + "/"
                         + URLEncoder.encode(duplicate.account().name(), StandardCharsets.UTF_8));
-        audit.unlockAllExcept(audit.run());
+        assertThat(runAudit(settings, audit, true).unresolved()).containsExactly(duplicate);
         assertThat(get(account)).contains(" is locked: ");
         // If the recorded owner unbinds the account, it passes to the other member.
         long owner = Objects.requireNonNull(shards.bindings().owner(duplicate.account()))
@@ -250,11 +261,7 @@ class MemberShardsIT {
                 .isEqualTo(Result.FREE);
         assertThat(bindings.bind(1, duplicate.account(), "third").result()).isEqualTo(Result.HELD);
         assertThat(get(account)).contains(" is locked: ");
-        List<Finding> found = audit.run();
-        audit.unlockAllExcept(found);
-        for (Finding finding : found) {
-            assertThat(audit.repair(finding)).isTrue();
-        }
+        assertThat(runAudit(settings, audit, true).unresolved()).isEmpty();
         assertThat(get(account)).contains(Long.toString(duplicate.member()));
         assertThat(audit.run()).isEmpty();
     }
@@ -309,7 +316,7 @@ class MemberShardsIT {
         assertThat(primary.queryAsRoot("SHOW DATABASES LIKE 'member_7'")).isEmpty();
         MemberSettings other = MemberSettings.read(file);
         assertThatThrownBy(() -> register(new ShardStore(other, TIMEOUT_MILLIS))
-                        .check(other.shards().shards().get(0)))
+                        .ping(other.shards().shards().get(0)))
                 .hasMessageContaining("buckets 0-511 in the settings (must be buckets 0-1023");
     }
 
@@ -336,20 +343,22 @@ class MemberShardsIT {
         assertThat(bindings.bind(1, BERTA, "key-a").result()).isEqualTo(Result.BOUND);
         shards.executeUnchecked(settings.shards().ofAccount(BERTA), "DELETE FROM {}.owner");
 
+        String progress = settings.shards().ofMember(1).schema() + ".audit_progress";
         ChildProcess first = startService(18_081);
         // The audit checks again after 15 s before it repairs anything.
         await(
-                "the first process starts the audit",
-                () -> primary.queryAsRoot("SELECT COUNT(*) FROM member_0.job WHERE picked")
-                        .equals("1"));
-        ChildProcess second = startService(18_082);
+                "the first process leases the member's shard",
+                () -> primary.queryAsRoot("SELECT leased_until > NOW(3) FROM " + progress).equals("1"));
         first.kill9();
         first.awaitExit(TIMEOUT);
         assertThat(bindings.memberOf(BERTA)).isNull();
+        // Saves waiting for most of the lease.
+        primary.executeAsRoot("UPDATE " + progress + " SET leased_until=leased_until - INTERVAL 27 SECOND");
+        ChildProcess second = startService(18_082);
         await(
                 "the second process repairs the missing owner",
-                () -> !primary.queryAsRoot(
-                                "SELECT COUNT(*) FROM member_0.finding WHERE kind='missing-owner' AND repaired")
+                () -> !primary.queryAsRoot("SELECT COUNT(*) FROM " + settings.shards().ofAccount(BERTA).schema()
+                                + ".finding WHERE kind='missing-owner' AND repaired")
                         .equals("0"));
         assertThat(bindings.memberOf(BERTA)).isEqualTo(1);
         assertThat(second.isAlive()).isTrue();

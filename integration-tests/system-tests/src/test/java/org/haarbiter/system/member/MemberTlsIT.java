@@ -63,7 +63,7 @@ class MemberTlsIT {
             MemberSettings impostorSettings = MemberSettings.read(settings(2));
             try (ShardStore shards = new ShardStore(impostorSettings, TIMEOUT_MILLIS)) {
                 assertThatThrownBy(() ->
-                                shards.check(impostorSettings.shards().shards().get(0)))
+                                shards.ping(impostorSettings.shards().shards().get(0)))
                         .isInstanceOf(ShardException.class)
                         .hasMessageContaining("group members");
             }
