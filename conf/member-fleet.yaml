@@ -31,7 +31,11 @@ search:
     south: {nodes: ["10.0.2.31:9200", "10.0.2.32:9200"]}
     market: {nodes: ["10.0.1.41:9200"]}
 
-audit: {max-accounts: 10, max-former-members: 2}     # report members with more accounts, and accounts that more members unbound in 30 days
+audit:
+  max-accounts: 10                  # report members with more accounts
+  max-former-members: 2             # report accounts that more members unbound in 30 days
+  threads: 4                        # shards that each instance audits at a time
+  rows-per-second: 20000            # the limit of each instance
 
 # Requests per second on each instance. SIGHUP reloads both sections (docs/how-to/member-service-rate-limits.md).
 rate-limits: {total: 20000, per-subject: 20, anonymous: 0} # all callers; one caller on one member or account; without a token

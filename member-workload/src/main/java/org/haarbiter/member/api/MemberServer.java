@@ -239,9 +239,10 @@ public final class MemberServer implements AutoCloseable {
             response = jsonResponse(e.status, Map.of("error", String.valueOf(e.getMessage())));
         } catch (ShardException e) {
             LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
+            String problem = e.isLockConflict() ? "the member or account is busy" : "group " + e.group() + " is unavailable";
             response = e.outcomeUnknown()
                     ? jsonResponse(504, Map.of("error", "the outcome is unknown: retry with the same Idempotency-Key"))
-                    : jsonResponse(503, Map.of("error", "group " + e.group() + " is unavailable: retry"));
+                    : jsonResponse(503, Map.of("error", problem + ": retry"));
         } catch (DerivedStoreException e) {
             LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
             response = jsonResponse(503, Map.of("error", "search is unavailable: retry"));

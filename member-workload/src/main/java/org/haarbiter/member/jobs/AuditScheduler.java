@@ -82,7 +82,6 @@ public final class AuditScheduler implements AutoCloseable {
                 .missedHeartbeatsLimit(4)
                 // Another instance repeats an interrupted job.
                 .shutdownMaxWait(Duration.ofSeconds(1))
-                .registerShutdownHook()
                 .build();
     }
 
