@@ -11,7 +11,8 @@
     <package.component>member</package.component>
     <package.command>member</package.command>
     <package.command-directory>bin</package.command-directory>
-    <package.samples>member*.yaml</package.samples>
+    <package.samples>member*</package.samples>
+    <package.more-samples>nginx-*.conf</package.more-samples>
   </properties>
 
   <dependencies>

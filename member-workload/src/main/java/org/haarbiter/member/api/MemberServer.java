@@ -9,6 +9,7 @@ import io.prometheus.client.Counter;
 import io.prometheus.client.Gauge;
 import io.prometheus.client.Histogram;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.URLDecoder;
 import java.nio.ByteBuffer;
@@ -16,6 +17,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -37,6 +39,7 @@ import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.member.core.Account;
@@ -93,10 +96,10 @@ public final class MemberServer implements AutoCloseable {
     private static final String SHARD = "shard";
 
     /** The routes for load balancers and operators, which need no token and have no rate limit. */
-    private static final Set<String> STATUS_ROUTES =
-            Set.of("GET metrics/1", "GET livez/1", "GET readyz/1", "GET traffic/1");
+    static final Set<String> STATUS_ROUTES =
+            Set.of("GET metrics/1", "GET livez/1", "GET readyz/1", "GET traffic/1", "GET openapi.json/1");
 
-    private static final Set<String> ROUTES = Set.of(
+    static final Set<String> ROUTES = Set.of(
             "POST members/1",
             "GET members/1",
             "GET members/2",
@@ -136,6 +139,8 @@ public final class MemberServer implements AutoCloseable {
 
     private final @Nullable SearchClient search;
     private final HttpListener listener;
+    private final LogThrottle<String> failureLog = new LogThrottle<>(Duration.ofSeconds(1));
+    private final String openApi;
     private final Readiness readiness;
     private final ScheduledExecutorService prober =
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("readiness"));
@@ -163,6 +168,9 @@ public final class MemberServer implements AutoCloseable {
                 : new SearchClient(settings, settings.stores().search());
         this.hosts = new HashSet<>(settings.hostNames());
         hosts.add(settings.listen().host().toLowerCase(Locale.ROOT));
+        try (InputStream in = Objects.requireNonNull(MemberServer.class.getResourceAsStream("openapi.json"))) {
+            this.openApi = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+        }
         this.listener = new HttpListener(
                 "member",
                 new InetSocketAddress(
@@ -238,13 +246,13 @@ public final class MemberServer implements AutoCloseable {
         } catch (RejectedException e) {
             response = jsonResponse(e.status, Map.of("error", String.valueOf(e.getMessage())));
         } catch (ShardException e) {
-            LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
             String problem = e.isLockConflict() ? "the member or account is busy" : "group " + e.group() + " is unavailable";
+            logFailure("group " + e.group(), request, e);
             response = e.outcomeUnknown()
                     ? jsonResponse(504, Map.of("error", "the outcome is unknown: retry with the same Idempotency-Key"))
                     : jsonResponse(503, Map.of("error", problem + ": retry"));
         } catch (DerivedStoreException e) {
-            LOG.info("{} {}: {}", request.method(), request.uri(), e.getMessage());
+            logFailure("search", request, e);
             response = jsonResponse(503, Map.of("error", "search is unavailable: retry"));
         } catch (RuntimeException e) {
             LOG.error("{} {} failed", request.method(), request.uri(), e);
@@ -258,6 +266,18 @@ public final class MemberServer implements AutoCloseable {
             response = response.with("Connection", "close");
         }
         return RETRYABLE.contains(response.status()) ? response.with("Retry-After", "1") : response;
+    }
+
+    /** Logs once a second per dependency. Otherwise a flood would make all request threads wait for the log. */
+    private void logFailure(String dependency, Request request, Exception failure) {
+        failureLog
+                .tryAcquire(dependency, System.nanoTime())
+                .ifPresent(suppressed -> LOG.info(
+                        "{} {}: {}{}",
+                        request.method(),
+                        request.uri(),
+                        failure.getMessage(),
+                        suppressed == 0 ? "" : " (" + suppressed + " earlier failures were not logged)"));
     }
 
     private Reply jsonResponse(int status, Map<String, Object> body) {
@@ -295,6 +315,7 @@ public final class MemberServer implements AutoCloseable {
                 switch (page) {
                     case "metrics" ->
                         new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry));
+                    case "openapi.json" -> new Reply(200, JSON, openApi);
                     case "traffic" -> jsonResponse(200, Map.of("callers", limits.report()));
                     default ->
                         problem == null || page.equals("livez")
@@ -542,7 +563,8 @@ public final class MemberServer implements AutoCloseable {
 
     private Reply searchByPlatform(String caller, @Nullable String query)
             throws RejectedException, DerivedStoreException {
-        Matcher matcher = QUERY.matcher(String.valueOf(query));
+        // Generated clients send the parameters in either order.
+        Matcher matcher = QUERY.matcher(String.valueOf(query).replaceFirst("^(limit=[^&]*)&(.*)", "$2&$1"));
         if (!matcher.matches()) {
             throw new RejectedException(
                     400, "?" + query + " (must be ?platform=PLATFORM, with &limit=1 to " + MAX_RESULTS + ")");

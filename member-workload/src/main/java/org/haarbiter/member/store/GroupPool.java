@@ -12,6 +12,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
+import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.store.ShardSql.Work;
 import org.slf4j.Logger;
@@ -162,6 +163,11 @@ final class GroupPool {
     }
 
     void close() {
-        pool.close();
+        if (isUnresponsive(0)) {
+            // HikariCP waits seconds for a connection attempt. With a site down, that would add up to many minutes.
+            DaemonThreads.create("pool-closer", pool::close).start();
+        } else {
+            pool.close();
+        }
     }
 }

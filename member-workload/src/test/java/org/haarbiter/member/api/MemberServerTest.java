@@ -3,6 +3,8 @@ package org.haarbiter.member.api;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -19,6 +21,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -185,6 +188,21 @@ class MemberServerTest {
                         .mapToObj(i -> "/members/" + i + "/accounts/wechat/" + "%61".repeat(i) + "a".repeat(50 - i))
                         .anyMatch(path -> send("PUT", path).join().body().contains("\"rule\":\"subject\"")))
                 .isTrue();
+    }
+
+    /** {@code MemberApiIT} checks the responses. */
+    @Test
+    void openApiDescribesExactlyTheRoutes() throws IOException {
+        List<String> described = new ArrayList<>();
+        JsonNode paths = new ObjectMapper().readTree(send("GET", "/openapi.json").join().body()).path("paths");
+        for (Map.Entry<String, JsonNode> path : paths.properties()) {
+            String[] segments = path.getKey().substring(1).split("/", -1);
+            path.getValue().fieldNames().forEachRemaining(
+                    method -> described.add(method.toUpperCase(Locale.ROOT) + " " + segments[0] + "/" + segments.length));
+        }
+        List<String> routes = new ArrayList<>(MemberServer.ROUTES);
+        routes.addAll(MemberServer.STATUS_ROUTES);
+        assertThat(described).containsExactlyInAnyOrderElementsOf(routes);
     }
 
     /** An empty ledger would pass the check regardless of what happened. */
