@@ -494,7 +494,7 @@ public final class MemberMain implements Runnable {
                     shards,
                     new ConsistencyAudit(settings, shards, bindings, stores),
                     Duration.ofSeconds(waitSeconds));
-            LookupChecker.Result lookups = LookupChecker.check(ledger, entries, 5_000, 600_000);
+            LookupChecker.Result lookups = LookupChecker.check(ledger, entries, settings.reads().maxStalenessMillis(), settings.reads().outageStalenessMillis());
             Verification verification = new Verification(result, lookups);
             print(verification, verification.toString());
             return verification.passed() ? 0 : EXIT_FAILED;

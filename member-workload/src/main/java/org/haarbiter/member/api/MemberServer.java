@@ -43,19 +43,21 @@ import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.AccountLockedException;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.IdempotencyKeys;
-import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
-import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.jobs.OutboxRelay;
 import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.ratelimit.RateLimits;
+import org.haarbiter.member.read.ReadChain;
+import org.haarbiter.member.read.ReadResult;
 import org.haarbiter.member.search.SearchClient;
 import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.member.settings.ReadSettings;
 import org.haarbiter.member.settings.TrafficRules;
 import org.haarbiter.member.store.ShardStore;
 import org.jspecify.annotations.Nullable;
@@ -107,6 +109,7 @@ public final class MemberServer implements AutoCloseable {
             "PUT members/5",
             "DELETE members/5");
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{8,100}");
+    private static final Pattern MILLIS = Pattern.compile("\\d{1,8}");
     private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&limit=(\\d{1,3}))?");
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
 
@@ -130,7 +133,6 @@ public final class MemberServer implements AutoCloseable {
     private final MemberSettings settings;
     private final ShardStore shards;
     private final Bindings bindings;
-    private final DerivedStores stores;
     private final OutboxRelay relay;
     private final RateLimits limits;
 
@@ -138,6 +140,7 @@ public final class MemberServer implements AutoCloseable {
     private final Set<String> hosts;
 
     private final @Nullable SearchClient search;
+    private final ReadChain reads;
     private final HttpListener listener;
     private final LogThrottle<String> failureLog = new LogThrottle<>(Duration.ofSeconds(1));
     private final String openApi;
@@ -158,7 +161,6 @@ public final class MemberServer implements AutoCloseable {
         this.settings = settings;
         this.shards = shards;
         this.bindings = bindings;
-        this.stores = stores;
         this.relay = relay;
         this.limits = new RateLimits(settings.traffic(), THREADS, Ticker.SYSTEM);
         this.readiness = new Readiness(settings.shards().shards(), shards::ping, Ticker.SYSTEM);
@@ -166,6 +168,7 @@ public final class MemberServer implements AutoCloseable {
         this.search = settings.stores().search() == null
                 ? null
                 : new SearchClient(settings, settings.stores().search());
+        this.reads = new ReadChain(settings, shards, stores, search, relay::onCacheMiss);
         this.hosts = new HashSet<>(settings.hostNames());
         hosts.add(settings.listen().host().toLowerCase(Locale.ROOT));
         try (InputStream in = Objects.requireNonNull(MemberServer.class.getResourceAsStream("openapi.json"))) {
@@ -384,8 +387,8 @@ public final class MemberServer implements AutoCloseable {
         return switch (route) {
             case "POST members/1" -> createMember(scopedKey(request, caller));
             case "GET members/1" -> searchByPlatform(caller, request.uri().getRawQuery());
-            case "GET members/2" -> getMember(caller, parseId(path.get(1)), minVersion(request));
-            case "GET accounts/3" -> account(account(path.get(1), path.get(2)));
+            case "GET members/2" -> getMember(caller, parseId(path.get(1)), minVersion(request), maxStaleness(request));
+            case "GET accounts/3" -> getAccount(caller, account(path.get(1), path.get(2)), maxStaleness(request));
             case "PUT members/5", "DELETE members/5" -> {
                 long member = parseId(path.get(1));
                 Account account = account(path.get(3), path.get(4));
@@ -495,36 +498,24 @@ public final class MemberServer implements AutoCloseable {
         }
     }
 
-    /**
-     * Reads a member from the first source that has it: the local cache, a local replica, or the shard's primary. Falls
-     * back to search while the whole group is unavailable.
-     */
-    private Reply getMember(String caller, long id, long minVersion) throws RejectedException, ShardException {
-        String name = Long.toString(id);
-        MemberDocument cached = stores.getLocal(name);
-        if (cached != null && cached.version() >= minVersion) {
-            return ok(cached.body(), "cache");
+    /** The staleness that the client accepts, in ms. It can only lower the configured bounds. */
+    private static long maxStaleness(Request request) throws RejectedException {
+        String millis = request.headers().get("Max-Staleness-Millis");
+        if (millis == null) {
+            return ReadSettings.STALENESS_LIMIT_MILLIS;
         }
-        Reply fromReplica = readFromReplica(id, minVersion);
-        if (fromReplica != null) {
-            relay.onCacheMiss(id);
-            return fromReplica;
+        if (!MILLIS.matcher(millis).matches() || Long.parseLong(millis) > ReadSettings.STALENESS_LIMIT_MILLIS) {
+            throw new RejectedException(
+                    400,
+                    "Max-Staleness-Millis: '" + millis + "' (must be 0 to " + ReadSettings.STALENESS_LIMIT_MILLIS
+                            + "; 0 reads from the primary)");
         }
-        long startNanos = System.nanoTime();
-        MemberProfile member;
-        try {
-            member = shards.members().get(id);
-        } catch (ShardException e) {
-            fromReplica = readFromReplica(id, minVersion);
-            if (fromReplica != null) {
-                return fromReplica;
-            }
-            MemberDocument found = readFromSearch(caller, name);
-            if (found == null || found.version() < minVersion) {
-                throw e;
-            }
-            return ok(found.body(), "search");
-        }
+        return Long.parseLong(millis);
+    }
+
+    private Reply getMember(String caller, long id, long minVersion, long maxStalenessMillis)
+            throws RejectedException, ShardException {
+        ReadResult member = reads.member(caller, id, minVersion, maxStalenessMillis);
         if (member == null) {
             throw new RejectedException(404, "no member " + id);
         }
@@ -532,33 +523,25 @@ public final class MemberServer implements AutoCloseable {
             throw new RejectedException(
                     503, "member " + id + " has version " + member.version() + ", below Min-Version: retry");
         }
-        MemberDocument document = MemberDocument.of(member);
-        if (System.nanoTime() - startNanos < OutboxRelay.FILL_TIMEOUT_NANOS) {
-            stores.fillLocal(List.of(document));
-        }
-        return ok(document.body(), SHARD);
+        return readResponse(member.body(), member);
     }
 
-    /** Reads a member from a replica. The result isn't cached: it may be older than the version that the cache had. */
-    private @Nullable Reply readFromReplica(long member, long minVersion) {
+    private Reply getAccount(String caller, Account account, long maxStalenessMillis)
+            throws RejectedException, ShardException {
         try {
-            MemberProfile found = shards.members().readFromReplica(member);
-            return found == null || found.version() < minVersion
-                    ? null
-                    : ok(MemberDocument.of(found).body(), "replica");
-        } catch (ShardException e) {
-            LOG.info("cannot read member {} from a replica: {}", member, e.getMessage());
-            return null;
+            ReadResult owner = reads.account(caller, account, maxStalenessMillis);
+            if (owner == null) {
+                throw new RejectedException(404, "no member is bound to " + account);
+            }
+            return readResponse("{\"member\":\"" + owner.member() + "\"}", owner);
+        } catch (AccountLockedException e) {
+            throw new RejectedException(409, String.valueOf(e.getMessage()));
         }
     }
 
-    private @Nullable MemberDocument readFromSearch(String caller, String member) {
-        try {
-            return search == null ? null : search.get(caller, member);
-        } catch (DerivedStoreException e) {
-            LOG.info("cannot read member {} from its shard or from search: {}", member, e.getMessage());
-            return null;
-        }
+    private static Reply readResponse(String body, ReadResult result) {
+        Reply reply = ok(body, result.source().label()).with("Staleness-Millis", Long.toString(result.stalenessMillis()));
+        return result.degraded() ? reply.with("Degraded", "true") : reply;
     }
 
     private Reply searchByPlatform(String caller, @Nullable String query)
@@ -587,18 +570,6 @@ public final class MemberServer implements AutoCloseable {
                 "search");
     }
 
-    private Reply account(Account account) throws RejectedException, ShardException {
-        if (shards.audit().locked(account)) {
-            throw new RejectedException(
-                    409, account + " is locked: two members are bound to it, and an operator must choose one");
-        }
-        Long member = bindings.memberOf(account);
-        if (member == null) {
-            throw new RejectedException(404, "no member is bound to " + account);
-        }
-        return jsonResponse(200, Map.of("member", Long.toString(member)));
-    }
-
     private Reply jsonResponse(long member, Account account, BindResponse result) throws RejectedException {
         return switch (result.result()) {
             case BOUND, FREE -> jsonResponse(200, Map.of("member", Long.toString(member), "version", result.version()));
@@ -620,6 +591,7 @@ public final class MemberServer implements AutoCloseable {
     public void close() {
         prober.shutdownNow();
         listener.close();
+        reads.close();
     }
 
     /** Logs an unfinished request for {@link Bindings}; {@link OutboxRelay} finds the remaining work. */

@@ -1,6 +1,6 @@
 package org.haarbiter.member.derived;
 
-/** A derived store, the stream or search did not respond, or is in back-off after a recent failure. */
+/** A derived store, the stream or search did not respond, or its circuit breaker is open. */
 public final class DerivedStoreException extends Exception {
     private static final long serialVersionUID = 1;
 

@@ -43,16 +43,6 @@ public final class DerivedStores implements AutoCloseable {
         return Collections.unmodifiableMap(caches);
     }
 
-    /** The local cache's document for a member; null on a miss or if the cache does not respond. */
-    public @Nullable MemberDocument getLocal(String member) {
-        try {
-            return localCache == null ? null : localCache.get(member);
-        } catch (DerivedStoreException e) {
-            LOG.debug("cannot read member {} from the cache; treated as a miss", member, e);
-            return null;
-        }
-    }
-
     /** Writes these members to the local cache, best effort. */
     public void fillLocal(List<MemberDocument> members) {
         if (localCache != null) {

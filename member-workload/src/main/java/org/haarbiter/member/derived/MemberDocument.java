@@ -1,8 +1,10 @@
 package org.haarbiter.member.derived;
 
+import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.MemberProfile;
 
 /**
@@ -15,6 +17,13 @@ import org.haarbiter.member.core.MemberProfile;
  */
 public record MemberDocument(String id, long version, String body) {
     private static final ObjectMapper JSON = new ObjectMapper();
+
+    /** The text that a body contains if and only if it lists the account: quotes within a name are escaped. */
+    public static String entry(Account account) {
+        StringBuilder text = new StringBuilder("{\"platform\":\"" + account.platform() + "\",\"account\":\"");
+        JsonStringEncoder.getInstance().quoteAsString(account.name(), text);
+        return text.append("\"}").toString();
+    }
 
     /** The document for a member. */
     public static MemberDocument of(MemberProfile member) {

@@ -9,9 +9,12 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.haarbiter.member.breaker.Breaker;
+import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
@@ -27,11 +30,15 @@ import redis.clients.jedis.exceptions.JedisException;
  * than the stored one, so concurrent, late and repeated writes are harmless. Thread-safe.
  */
 public final class RedisCache implements WatermarkStore {
+    /** Also points each account at its member. These keys are only hints, so they are never invalidated. */
     private static final String PUT_SCRIPT = """
             local have = tonumber(redis.call('HGET', KEYS[1], 'v') or -1)
             if tonumber(ARGV[1]) < have then return 0 end
             redis.call('HSET', KEYS[1], 'v', ARGV[1], 'd', ARGV[2])
             redis.call('PEXPIRE', KEYS[1], ARGV[3])
+            for _, a in ipairs(cjson.decode(ARGV[2]).accounts or {}) do
+              redis.call('SET', 'account:' .. a.platform .. ':' .. a.account, KEYS[1], 'PX', ARGV[3])
+            end
             return 1""";
 
     /** Neither creates an entry nor extends its life: the watermark may have passed a newer version long ago. */
@@ -78,29 +85,44 @@ public final class RedisCache implements WatermarkStore {
     private static final int RESPONSE_TIMEOUT_MILLIS = 100;
     private static final int MAX_CONNECTIONS = 16;
 
-    /** The back-off after a failed call, so that only an occasional request waits for a hung cache to time out. */
-    private static final long BACKOFF_NANOS = 500_000_000;
-
-    /** The back-off after a failed connect; longer than it takes for all Sentinel ports to time out. */
-    private static final long CONNECT_BACKOFF_NANOS = 5_000_000_000L;
-
     private final MemberSettings.Cache settings;
-    private @Nullable RedisSentinelClient client;
-    private volatile long backoffUntilNanos = System.nanoTime();
+    private final Breaker readBreaker;
+    private final Breaker updateBreaker;
+    private final Breaker connectBreaker;
+    private final AtomicBoolean connecting = new AtomicBoolean();
+    private volatile @Nullable RedisSentinelClient client;
 
     /** Creates the cache; opens no connection yet. */
     RedisCache(MemberSettings.Cache settings) {
         this.settings = settings;
+        this.readBreaker = new Breaker(Breaker.Kind.CACHE, settings.group());
+        this.updateBreaker = new Breaker(Breaker.Kind.CACHE_UPDATES, settings.group());
+        this.connectBreaker = new Breaker(Breaker.Kind.SENTINELS, settings.group());
     }
 
-    /** The client, connected on first use. A thread that waited here for another thread's attempt doesn't repeat it. */
-    private synchronized RedisSentinelClient client() throws DerivedStoreException {
+    /** The client, connected on first use. Other threads fail meanwhile, because hung Sentinel ports take seconds. */
+    private RedisSentinelClient client() throws DerivedStoreException {
+        RedisSentinelClient current = client;
+        if (current != null) {
+            return current;
+        }
+        if (!connecting.compareAndSet(false, true)) {
+            throw new DerivedStoreException("group " + settings.group() + " is not connected yet");
+        }
+        try {
+            return connectBreaker.call(this::connect, DerivedStoreException::new);
+        } finally {
+            connecting.set(false);
+        }
+    }
+
+    private synchronized RedisSentinelClient connect() {
         RedisSentinelClient current = client;
         if (current == null) {
-            checkBackoff();
-            backoffUntilNanos = System.nanoTime() + CONNECT_BACKOFF_NANOS;
             ConnectionPoolConfig pool = new ConnectionPoolConfig();
             pool.setMaxTotal(MAX_CONNECTIONS);
+            // With the default of 8, every burst would open and close connections.
+            pool.setMaxIdle(MAX_CONNECTIONS);
             pool.setMaxWait(Duration.ofMillis(RESPONSE_TIMEOUT_MILLIS));
             current = RedisSentinelClient.builder()
                     .masterName(settings.group())
@@ -113,23 +135,24 @@ public final class RedisCache implements WatermarkStore {
                     .poolConfig(pool)
                     .build();
             client = current;
-            backoffUntilNanos = System.nanoTime();
         }
         return current;
     }
 
-    private void checkBackoff() throws DerivedStoreException {
-        if (System.nanoTime() - backoffUntilNanos < 0) {
-            throw new DerivedStoreException("group " + settings.group() + " is in back-off after a recent failure");
-        }
+    /** Whether the cache currently responds promptly and accepts writes. */
+    public boolean isHealthy() {
+        return client != null && !readBreaker.isOpen() && !updateBreaker.isOpen();
     }
 
     private <T> T execute(Function<RedisSentinelClient, T> command) throws DerivedStoreException {
-        checkBackoff();
+        return execute(updateBreaker, command);
+    }
+
+    private <T> T execute(Breaker breaker, Function<RedisSentinelClient, T> command) throws DerivedStoreException {
         try {
-            return command.apply(client());
+            RedisSentinelClient redis = client();
+            return breaker.call(() -> command.apply(redis), DerivedStoreException::new);
         } catch (JedisException e) {
-            backoffUntilNanos = Math.max(backoffUntilNanos, System.nanoTime() + BACKOFF_NANOS);
             throw new DerivedStoreException("group " + settings.group() + ": " + e.getMessage(), e);
         }
     }
@@ -142,10 +165,12 @@ public final class RedisCache implements WatermarkStore {
         return "read:" + partition;
     }
 
-    /** The cached document of a member; null on a miss. */
-    @Nullable
-    MemberDocument get(String member) throws DerivedStoreException {
-        return toDocument(member, execute(redis -> redis.hmget(key(member), "v", "d")));
+    /** The member that was last cached with an account, if any. It may have unbound the account since. */
+    public List<Long> candidates(Account account) throws DerivedStoreException {
+        return execute(readBreaker, redis -> {
+            String key = redis.get("account:" + account);
+            return key == null ? List.of() : List.of(Long.valueOf(key.substring(key("").length())));
+        });
     }
 
     private static @Nullable MemberDocument toDocument(String member, List<String> fields) {
@@ -264,7 +289,7 @@ public final class RedisCache implements WatermarkStore {
 
     /** Reads a member and the age of its shard's watermark from the same server; null on a miss. */
     public @Nullable Cached get(String member, Shard shard) throws DerivedStoreException {
-        return execute(redis -> {
+        return execute(readBreaker, redis -> {
                     try (Pipeline pipeline = redis.pipelined()) {
                         Response<Long> ttl = pipeline.pttl(watermarkKey(shard));
                         Response<List<String>> fields = pipeline.hmget(key(member), "v", "d");

@@ -15,6 +15,7 @@ import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
@@ -62,17 +63,15 @@ public final class SearchCluster implements WatermarkStore {
     private static final int NOT_FOUND = 404;
     private static final int ALREADY_EXISTS = 400;
     private static final int BAD_DOCUMENT = 400;
+    private static final int TOO_MANY_REQUESTS = 429;
     private static final int SERVER_ERROR = 500;
-
-    /** The back-off after a failed call, so that only an occasional caller waits for a hung cluster to time out. */
-    private static final long BACKOFF_NANOS = 1_000_000_000;
 
     private final String index;
     private final List<HostPort> nodes;
     private final JsonHttpClient client;
+    private final Breaker breaker;
     private volatile int currentNode;
     private volatile @Nullable Generation lastGeneration;
-    private volatile long backoffUntilNanos = System.nanoTime();
 
     /**
      * Creates the cluster's client without connecting.
@@ -83,6 +82,7 @@ public final class SearchCluster implements WatermarkStore {
         this.index = index;
         this.nodes = settings.nodes();
         this.client = newClient(settings);
+        this.breaker = new Breaker(Breaker.Kind.SEARCH_UPDATES, nodes.get(0).toString(), SearchCluster::isOutage);
     }
 
     /** A REST client for the nodes of such a cluster. */
@@ -94,11 +94,20 @@ public final class SearchCluster implements WatermarkStore {
                 settings.ca());
     }
 
-    /** Tries the node that responded last, then the others. */
+    /** Whether a {@link DerivedStoreException} means an unavailable or overloaded cluster, not a rejected request. */
+    public static boolean isOutage(Throwable failure) {
+        return !(failure.getCause() instanceof HttpClientException cause)
+                || cause.kind() != HttpClientException.Kind.REJECTED
+                || cause.status() == TOO_MANY_REQUESTS
+                || cause.status() >= SERVER_ERROR;
+    }
+
     private JsonNode request(String method, String path, String body) throws DerivedStoreException {
-        if (System.nanoTime() - backoffUntilNanos < 0) {
-            throw new DerivedStoreException("cluster " + nodes + " is in back-off after a recent failure");
-        }
+        return breaker.call(() -> requestAnyNode(method, path, body), DerivedStoreException::new);
+    }
+
+    /** Tries the node that responded last, then the others. */
+    private JsonNode requestAnyNode(String method, String path, String body) throws DerivedStoreException {
         DerivedStoreException lastFailure = new DerivedStoreException("the search cluster has no nodes configured");
         for (int i = 0; i < nodes.size(); i++) {
             int nodeIndex = currentNode;
@@ -114,7 +123,6 @@ public final class SearchCluster implements WatermarkStore {
                 currentNode = (nodeIndex + 1) % nodes.size();
             }
         }
-        backoffUntilNanos = System.nanoTime() + BACKOFF_NANOS;
         throw lastFailure;
     }
 

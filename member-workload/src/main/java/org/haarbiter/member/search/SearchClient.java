@@ -2,6 +2,7 @@ package org.haarbiter.member.search;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -14,10 +15,14 @@ import java.util.concurrent.Semaphore;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.member.breaker.Breaker;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
 import org.haarbiter.member.derived.SearchCluster;
 import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.locality.RemoteReadCounter;
 import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +35,7 @@ public final class SearchClient {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final long RESPONSE_TIMEOUT_NANOS = 2_000_000_000L;
     private static final int NOT_FOUND = 404;
+    private static final int MAX_CANDIDATES = 20;
     private static final int MAX_CONCURRENT = 40;
 
     private final MemberSettings.Search search;
@@ -39,17 +45,33 @@ public final class SearchClient {
     /** The concurrency limit per caller, so that neither a hung cluster nor a flood blocks other requests. */
     private final Map<String, Semaphore> slotsByCaller = new ConcurrentHashMap<>();
 
+    /** By address, so that the cluster to which a name fails over does not inherit an open breaker. */
+    private final Map<HostPort, Breaker> breakers = new ConcurrentHashMap<>();
+
+    private final RemoteReadCounter remoteReads;
+
+    /**
+     * A member in the index.
+     *
+     * @param syncedMillis the document has every change committed before this wall-clock time
+     */
+    public record Indexed(MemberDocument document, long syncedMillis) {}
+
+    private interface Query<T> {
+        T run(HostPort node, long deadlineNanos) throws HttpClientException;
+    }
+
     /** Creates the search client; opens no connection yet. */
     public SearchClient(MemberSettings settings, MemberSettings.Search search) {
         this.search = search;
+        this.remoteReads = new RemoteReadCounter(settings.reads(), "search");
         this.resolver = new DnsResolver(settings.access().dns());
         // All clusters share one account, because a name may resolve to any of them.
         this.client =
                 SearchCluster.newClient(search.clusters().values().iterator().next());
     }
 
-    private JsonNode request(String caller, String method, String path, String body)
-            throws DerivedStoreException, HttpClientException {
+    private <T> T execute(String caller, Query<T> query) throws DerivedStoreException {
         HostPort name = Objects.requireNonNullElse(CallerContext.current().search(), search.reads());
         Semaphore slots = slotsByCaller.computeIfAbsent(caller, key -> new Semaphore(MAX_CONCURRENT));
         if (!slots.tryAcquire()) {
@@ -57,12 +79,9 @@ public final class SearchClient {
                     name.host() + " is too slow: " + MAX_CONCURRENT + " requests are already in flight");
         }
         try {
-            return client.request(
-                    new HostPort(resolver.resolve(name.host()), name.port()),
-                    method,
-                    "/" + search.index() + path,
-                    body,
-                    System.nanoTime() + RESPONSE_TIMEOUT_NANOS);
+            HostPort node = new HostPort(resolver.resolve(name.host()), name.port());
+            return breakers.computeIfAbsent(node, n -> new Breaker(Breaker.Kind.SEARCH, n.toString(), SearchCluster::isOutage))
+                    .call(() -> send(node, query), DerivedStoreException::new);
         } catch (IOException e) {
             throw new DerivedStoreException("cannot resolve " + name.host() + ": " + e.getMessage(), e);
         } finally {
@@ -70,41 +89,58 @@ public final class SearchClient {
         }
     }
 
-    /** Reads a member from the index with a real-time get; null if it is missing. */
-    public @Nullable MemberDocument get(String caller, String member) throws DerivedStoreException {
+    private <T> T send(HostPort node, Query<T> query) throws DerivedStoreException {
+        remoteReads.onQuery(node.host());
         try {
-            JsonNode found = request(caller, "GET", "/_doc/" + member, "").path("_source");
-            return new MemberDocument(member, found.path("version").asLong(), found.toString());
+            return query.run(node, System.nanoTime() + RESPONSE_TIMEOUT_NANOS);
         } catch (HttpClientException e) {
-            if (e.status() == NOT_FOUND) {
-                return null;
-            }
             throw new DerivedStoreException("search: " + e.getMessage(), e);
         }
     }
 
-    /** The members with an account on a platform, sorted by ID; at most a second stale. */
-    public List<JsonNode> findByPlatform(String caller, String platform, int limit) throws DerivedStoreException {
-        ObjectNode query = JSON.createObjectNode().put("size", limit).put("track_total_hits", false);
-        query.putObject("query")
-                .putObject("bool")
-                .putArray("filter")
-                .addObject()
-                .putObject("term")
-                .put("accounts.platform", platform);
+    /** Reads the shard's watermark and then the member from one cluster, in real time; null if either is missing. */
+    public @Nullable Indexed get(String caller, String member, Shard shard) throws DerivedStoreException {
+        String watermark = "/" + SearchCluster.WATERMARK_INDEX + "/_source/" + SearchCluster.watermarkId(search.index(), shard);
         try {
-            List<JsonNode> members = new ArrayList<>();
-            for (JsonNode hit : request(caller, "POST", "/_search", query.toString())
-                    .path("hits")
-                    .path("hits")) {
-                members.add(hit.path("_source"));
+            return execute(caller, (node, deadline) -> {
+                long synced = client.request(node, "GET", watermark, "", deadline).path("synced_millis").asLong();
+                JsonNode found = client.request(node, "GET", "/" + search.index() + "/_source/" + member, "", deadline);
+                return new Indexed(new MemberDocument(member, found.path("version").asLong(), found.toString()), synced);
+            });
+        } catch (DerivedStoreException e) {
+            if (e.getCause() instanceof HttpClientException cause && cause.status() == NOT_FOUND) {
+                return null;
             }
-            // Sort here, to spare the nodes.
-            members.sort(
-                    Comparator.comparingLong(member -> member.path("member").asLong()));
-            return members;
-        } catch (HttpClientException e) {
-            throw new DerivedStoreException("search: " + e.getMessage(), e);
+            throw e;
         }
+    }
+
+    /** The members that are indexed with an account. There can be several while it is being rebound. */
+    public List<Long> candidates(String caller, Account account) throws DerivedStoreException {
+        String entry = MemberDocument.entry(account);
+        // The two terms may match different accounts of a member.
+        return find(caller, Map.of("platform", account.platform(), "account", account.name()), MAX_CANDIDATES).stream()
+                .filter(member -> member.toString().contains(entry))
+                .map(member -> member.path("member").asLong())
+                .toList();
+    }
+
+    /** The members with an account on a platform, sorted by ID. Their staleness is not bounded. */
+    public List<JsonNode> findByPlatform(String caller, String platform, int limit) throws DerivedStoreException {
+        return find(caller, Map.of("platform", platform), limit);
+    }
+
+    private List<JsonNode> find(String caller, Map<String, String> terms, int limit) throws DerivedStoreException {
+        ObjectNode query = JSON.createObjectNode().put("size", limit).put("track_total_hits", false);
+        ArrayNode filter = query.putObject("query").putObject("bool").putArray("filter");
+        terms.forEach((field, value) -> filter.addObject().putObject("term").put("accounts." + field, value));
+        JsonNode response = execute(
+                caller,
+                (node, deadline) -> client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
+        List<JsonNode> members = new ArrayList<>();
+        response.path("hits").path("hits").forEach(hit -> members.add(hit.path("_source")));
+        // Sort here, to spare the nodes.
+        members.sort(Comparator.comparingLong(member -> member.path("member").asLong()));
+        return members;
     }
 }

@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param listen the service's listen address
  * @param hostNames the allowed host names in requests, besides addresses; in lower case
+ * @param reads the staleness bounds and the local networks
  * @param access how the service connects to the groups
  * @param groups the groups, by their names in this file; empty if only derived stores are updated
  * @param shards the map from each key to its group and schema
@@ -36,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 public record MemberSettings(
         HostPort listen,
         List<String> hostNames,
+        ReadSettings reads,
         Access access,
         Map<String, Group> groups,
         ShardMap shards,
@@ -93,6 +95,7 @@ public record MemberSettings(
         return new MemberSettings(
                 listen,
                 hostNames,
+                reads,
                 access,
                 groups,
                 shards,
@@ -259,6 +262,7 @@ public record MemberSettings(
                 root.strings("allowed-hosts", 0, 99, HOST, "host names").stream()
                         .map(name -> name.toLowerCase(Locale.ROOT))
                         .toList(),
+                ReadSettings.read(root.section("reads")),
                 new Access(
                         root.hostPorts("dns", 0, 9),
                         consumerOnly ? new Credentials("?", "?") : credentials(root),

@@ -152,6 +152,14 @@ final class GroupPool {
         }
     }
 
+    /** Makes one attempt without a transaction, and tracks the server's responsiveness. */
+    <T> T attempt(String name, Work<T> work) throws ShardException {
+        onRequest();
+        T result = executeOnce(name, false, work);
+        onResponse();
+        return result;
+    }
+
     /** Rolls back, or evicts the connection, so that the pool never hands out an open transaction. */
     private void rollBack(Connection connection) {
         try {

@@ -89,18 +89,6 @@ public final class MemberStore {
         return group.isUnresponsive() && group.hasPendingRequest();
     }
 
-    /**
-     * Reads a member from a local replica in one attempt. The result may be seconds stale.
-     *
-     * @return null if the replica does not have the member, or the replicas are not configured, busy or unresponsive
-     */
-    public @Nullable MemberProfile readFromReplica(long member) throws ShardException {
-        Shard shard = shards.ofMember(member);
-        List<MemberRow> rows =
-                executor.queryReplica(shard, connection -> selectRows(connection, shard, List.of(member)));
-        return rows == null || rows.isEmpty() ? null : toProfiles(rows).get(0);
-    }
-
     /** Reads a member; null if it does not exist. */
     public @Nullable MemberProfile get(long member) throws ShardException {
         List<MemberProfile> found = getAll(List.of(member));

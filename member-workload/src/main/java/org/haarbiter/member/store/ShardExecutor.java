@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
@@ -18,6 +19,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.dns.DnsResolver;
@@ -312,13 +314,15 @@ final class ShardExecutor implements AutoCloseable {
         return autoCommit(shard, connection -> queryList(connection, shard, mapper, sql, values));
     }
 
-    /** Makes one attempt on a local replica. Returns null if none is configured, or the replicas are busy or unresponsive. */
-    <T> @Nullable T queryReplica(Shard shard, Work<T> work) throws ShardException {
-        MemberSettings.Group group = settings.groups().get(shard.group());
-        if (group == null || group.reads() == null) {
-            return null;
-        }
-        GroupPool replicas = pool(shard.group() + " (replicas)", group.reads(), REPLICA_LIFETIME_MILLIS);
+    /** The pool for the local replicas of a group that has the setting {@code reads}. */
+    GroupPool replicas(String name) {
+        HostPort reads = Objects.requireNonNull(settings.groups().get(name)).reads();
+        return pool(name + " (replicas)", Objects.requireNonNull(reads), REPLICA_LIFETIME_MILLIS);
+    }
+
+    /** Makes one attempt on a local replica. Returns null if the replicas are busy or unresponsive. */
+    <T> @Nullable T queryReplica(Shard shard, Breaker breaker, Work<T> work) throws ShardException {
+        GroupPool replicas = replicas(shard.group());
         Semaphore slots = replicas.slots(Step.FIRST);
         // While the replicas are unresponsive, one request waits for them and all others go to the primary.
         if ((replicas.isUnresponsive() && replicas.hasPendingRequest()) || !replicaReads.tryAcquire()) {
@@ -329,10 +333,7 @@ final class ShardExecutor implements AutoCloseable {
             if (!acquired) {
                 return null;
             }
-            replicas.onRequest();
-            T result = replicas.executeOnce(shard.group(), false, work);
-            replicas.onResponse();
-            return result;
+            return breaker.record(() -> replicas.attempt(shard.group(), work));
         } finally {
             if (acquired) {
                 slots.release();

@@ -41,6 +41,11 @@ public final class ShardStore implements AutoCloseable {
         return members;
     }
 
+    /** Creates a reader for client requests, with circuit breakers of its own. */
+    public ShardReader newReader(MemberSettings settings) {
+        return new ShardReader(executor, settings);
+    }
+
     /** The bindings of accounts to members. */
     public BindingStore bindings() {
         return bindings;

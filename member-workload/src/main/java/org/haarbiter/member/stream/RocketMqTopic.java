@@ -27,6 +27,7 @@ import org.apache.rocketmq.remoting.exception.RemotingException;
 import org.apache.rocketmq.remoting.netty.TlsSystemConfig;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Credentials;
+import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.derived.ChangeSink;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.MemberDocument;
@@ -71,6 +72,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
 
     private final String topic;
     private final String partitionPrefix;
+    private final Breaker breaker;
     private final DefaultMQProducer producer;
     private final DefaultMQPullConsumer consumer;
 
@@ -85,6 +87,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     /** Creates the stream without connecting yet. */
     public RocketMqTopic(MemberSettings.Stream settings) throws DerivedStoreException {
         this.topic = settings.topic();
+        this.breaker = new Breaker(Breaker.Kind.STREAM, settings.name());
         this.partitionPrefix = settings.name().equals(MemberSettings.STREAM) ? "" : Topic.partitionPrefix(settings.name());
         Credentials login = settings.security().credentials();
         RPCHook signer =
@@ -100,7 +103,7 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         consumer.setNamesrvAddr(servers);
         consumer.setInstanceName(instance + "-consumer");
         consumer.setPollNameServerInterval(ROUTE_REFRESH_MILLIS);
-        execute("start", () -> {
+        send("start", () -> {
             start(producer, consumer, settings.security().ca());
             return topic;
         });
@@ -126,6 +129,10 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     }
 
     private <T> T execute(String operation, Request<T> request) throws DerivedStoreException {
+        return breaker.call(() -> send(operation, request), DerivedStoreException::new);
+    }
+
+    private <T> T send(String operation, Request<T> request) throws DerivedStoreException {
         try {
             return request.send();
         } catch (InterruptedException e) {

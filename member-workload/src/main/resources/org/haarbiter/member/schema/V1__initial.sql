@@ -14,6 +14,10 @@ CREATE TABLE IF NOT EXISTS {schema}.outbox (
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (sink, member_id),
   KEY (sink, at)) COLLATE utf8mb4_bin;
+-- The service's wall-clock time, from which a replica's lag is measured. Only a group's first shard has a row.
+CREATE TABLE IF NOT EXISTS {schema}.heartbeat (
+  id TINYINT NOT NULL PRIMARY KEY,
+  millis BIGINT NOT NULL) COLLATE utf8mb4_bin;
 -- The source of truth for bindings. A member has at most one account per platform.
 CREATE TABLE IF NOT EXISTS {schema}.binding (
   member_id BIGINT NOT NULL,

@@ -1,0 +1,40 @@
+package org.haarbiter.member.read;
+
+import java.util.List;
+import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.AccountLockedException;
+import org.haarbiter.member.core.ShardException;
+import org.jspecify.annotations.Nullable;
+
+/** The queries of the {@link ReadChain}. Thread-safe. */
+interface ReadSources extends AutoCloseable {
+    /** Reads from the cache, a replica or search; null if that is not configured, unavailable or lacks the member. */
+    @Nullable
+    ReadResult member(Source source, String caller, long member);
+
+    /** The members that may have an account, according to the cache, a replica or search; possibly outdated. */
+    List<Long> candidates(Source source, String caller, Account account);
+
+    /** Reads from the primary, even if its breaker is open; null if there is no such member. */
+    @Nullable
+    ReadResult memberFromPrimary(long member) throws ShardException;
+
+    /** The only member that can have an account, according to the primary of the account's shard; null for none. */
+    @Nullable
+    Long ownerFromPrimary(Account account) throws ShardException, AccountLockedException;
+
+    /** Whether only {@link #ownerFromPrimary} can tell that the account is not locked. */
+    boolean mayBeLocked(Account account);
+
+    /** Whether a group's primary is down or slow. */
+    boolean isImpaired(String group);
+
+    /** The time since the group's primary last responded promptly; very large if it never has. */
+    long millisSinceHealthy(String group);
+
+    /** Asynchronously caches a member and its accounts. */
+    void fillCache(long member);
+
+    @Override
+    void close();
+}

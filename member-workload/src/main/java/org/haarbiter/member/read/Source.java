@@ -1,0 +1,19 @@
+package org.haarbiter.member.read;
+
+import org.haarbiter.common.settings.SettingsSection;
+
+/** Where a member was read. */
+public enum Source {
+    CACHE,
+    REPLICA,
+    /** The primary of the member's shard. */
+    SHARD,
+    SEARCH;
+
+    private final String label = SettingsSection.kebab(this);
+
+    /** The name in the {@code Source} header and in metrics. */
+    public String label() {
+        return label;
+    }
+}
