@@ -22,6 +22,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
+       scripts/bench.sh migration [--members N] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
        scripts/bench.sh beside CHECKOUT ROUNDS failover|idle [OPTION]...
@@ -70,6 +71,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   member     Kills the primary under the member service (docs/explanation/member-service.md) N times (default 1; later runs are warm).
              Compares its clients' outage with that of plain clients, the cost of a binding and a read with a plain insert and select,
              and the latency with few and with many shards.
+  migration  Migrates N members (default 1,000,000) from PostgreSQL under load. Kills the copy, a service instance and the MySQL
+             primary, and restarts PostgreSQL. Prints the longest time without a binding, and exits with 1 if any was lost.
   simulate   Runs the arbiter's cores through N simulated histories with faults, and checks the invariants in each. With --groups,
              each history is a mass failure in a fleet of that size, with repeated leader changes and group moves.
              --from 8 --step 10 runs only the seeds with late, missing and partial probe responses.
@@ -202,6 +205,12 @@ case $command in
     "$home/scripts/install-servers.sh" mysql bind >&2
     build
     run_java benchmarks org.haarbiter.bench.MemberBench "$@"
+    ;;
+  migration)
+    need_build_tools
+    "$home/scripts/install-servers.sh" mysql postgresql bind >&2
+    build
+    run_java benchmarks org.haarbiter.demo.MigrationDemo --members 1000000 "$@"
     ;;
   simulate)
     need_build_tools

@@ -10,6 +10,7 @@ usage() {
 usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kill|hang|partition|switchover]
                        [--wait REPLICAS] [--json] [--keep]
        scripts/demo.sh --workload member [--light] [--fault kill|hang|partition|site|redis|broker|elasticsearch] [--json] [--keep]
+       scripts/demo.sh --workload migration [--json]
 
   --engine ENGINE    mysql (default), mariadb, redis or elasticsearch. With elasticsearch, each member is a cluster.
   --fault FAULT      kill (SIGKILL; default), hang (SIGSTOP), partition (isolates the primary's host; needs root), or
@@ -22,6 +23,9 @@ usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kil
                      servers. Adds the faults redis, broker and elasticsearch, which kill the active server of that kind,
                      and site, which runs the service in two data centres and isolates one (needs root).
   --light            With --workload member: one MySQL group, without caches, search or brokers. For kill, hang and partition.
+  --workload migration
+                     Migrate 20,000 members from PostgreSQL under load and faults, and check both databases
+                     (docs/how-to/member-service-migration.md).
   --keep             Leave everything running until Ctrl-C, so that you can try hactl.
 
 The demo uses the default timing profile, but no cooldown between failovers, so that you can fail one primary after another.
@@ -42,8 +46,11 @@ while [ $# -gt 0 ]; do
       shift
       ;;
     --workload)
-      [ "${2:-}" = member ] || die "--workload ${2:-}: must be member"
-      program=MemberDemo
+      case ${2:-} in
+        member) program=MemberDemo ;;
+        migration) program=MigrationDemo ;;
+        *) die "--workload ${2:-}: must be member or migration" ;;
+      esac
       shift
       ;;
     --light) light=true ;;
@@ -62,6 +69,9 @@ if $light; then
   arguments+=(--light)
 elif [ "$program" = MemberDemo ]; then
   servers+=(redis elasticsearch rocketmq)
+elif [ "$program" = MigrationDemo ]; then
+  [ "${arguments[*]:---json}" = --json ] || die "--workload migration accepts only --json, got ${arguments[*]}"
+  servers+=(postgresql)
 fi
 
 need_build_tools

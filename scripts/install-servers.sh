@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [nginx] [consul] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [nginx] [consul] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -10,7 +10,7 @@
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
-# MariaDB, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. So are redis-py and PyMySQL;
+# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. So are redis-py and PyMySQL;
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
 # mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge into .../mysql-8.0 and .../mysql-8.4. It needs micromamba;
 # without it, the tests of these versions are listed as skipped.
@@ -328,6 +328,11 @@ install_mariadb() {
   [ -n "${HA_MARIADBD:-}" ] || on_path mariadb-backup >/dev/null || apt_install mariadb-backup
 }
 
+# The legacy database of the member service's migration.
+install_postgresql() {
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || on_path initdb >/dev/null || apt_install postgresql
+}
+
 install_redis() {
   present redis_good HA_REDIS_SERVER Redis "$(on_path redis-server || true)" "$(on_path valkey-server || true)" && return
   say "Redis: installing the Debian package"
@@ -465,11 +470,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy nginx consul prometheus browser systemd clients node
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy nginx consul prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | nginx | consul | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, nginx, consul, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
+    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | nginx | consul | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, nginx, consul, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do

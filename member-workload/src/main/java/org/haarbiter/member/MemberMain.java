@@ -44,6 +44,8 @@ import org.haarbiter.member.load.LoadGenerator;
 import org.haarbiter.member.load.LookupChecker;
 import org.haarbiter.member.load.OutageReport;
 import org.haarbiter.member.load.Verification;
+import org.haarbiter.member.migration.MigrationContext;
+import org.haarbiter.member.migration.core.MigrationException;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.member.stream.RocketMqTopics;
@@ -63,7 +65,7 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         scope = ScopeType.INHERIT,
         versionProvider = MemberMain.Version.class,
-        subcommands = CommandLine.HelpCommand.class,
+        subcommands = {CommandLine.HelpCommand.class, MigrateCommand.class},
         sortOptions = false,
         description =
                 "Binds accounts to members in MySQL groups managed by HA Arbiter, and verifies the results that clients received.",
@@ -71,7 +73,7 @@ import picocli.CommandLine.Spec;
         exitCodeList = {
             "0:success",
             "1:data was lost or is inconsistent",
-            "2:invalid command line or settings",
+            "2:invalid command line or settings, or a rejected migration step",
             "3:a group or the service is unreachable"
         })
 public final class MemberMain implements Runnable {
@@ -177,6 +179,7 @@ public final class MemberMain implements Runnable {
                     Logging.printFatal("member: " + failure.getMessage()
                             + (failure instanceof NoSuchFileException ? " (there is no such file)" : ""));
                     if (failure instanceof SettingsException
+                            || failure instanceof MigrationException
                             || failure.getCause() instanceof SettingsException
                             || failure instanceof NoSuchFileException) {
                         return EXIT_USAGE;
@@ -195,10 +198,10 @@ public final class MemberMain implements Runnable {
     public void run() {
         throw new ParameterException(
                 Objects.requireNonNull(spec).commandLine(),
-                "missing command (must be serve, consume, check, schema, load, verify, report, audit, repair, traffic, help or version)");
+                "missing command (must be serve, consume, check, schema, load, verify, report, audit, repair, migrate, traffic, help or version)");
     }
 
-    private MemberSettings settings() {
+    MemberSettings settings() {
         MemberSettings settings = MemberSettings.read(config);
         Logging.apply(settings.log());
         return streamMode == StreamMode.local ? settings.withoutStream() : settings;
@@ -235,7 +238,7 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    private void print(Object response, String text) throws IOException {
+    void print(Object response, String text) throws IOException {
         System.out.println(output == Output.json ? new ObjectMapper().writeValueAsString(response) : text);
     }
 
@@ -278,7 +281,9 @@ public final class MemberMain implements Runnable {
                     AuditScheduler auditScheduler = new AuditScheduler(settings, shards, auditor, Duration.ofSeconds(auditSeconds))) {
                 ProcessSignals signals = handleSignals();
                 relay.start();
-                auditScheduler.start();
+                if (settings.migration() == null) {
+                    auditScheduler.start();
+                }
                 System.out.println("member: http://" + server.address());
                 signals.awaitTermination(() -> server.reload(config));
                 server.drain();
@@ -311,6 +316,13 @@ public final class MemberMain implements Runnable {
                 TrafficReport.fetch(url == null ? settings().listen() : HostPort.parse(url.getHost() + ":" + url.getPort()));
         print(report, report.toTable());
         return 0;
+    }
+
+    /** A repair bypasses the migration's change log and fences, and would mistake the mirror's lag for damage. */
+    private void checkRepairAllowed() {
+        if (settings().migration() != null) {
+            throw new MigrationException("Repairs are disabled while the settings have a 'migration' section.");
+        }
     }
 
     private ParameterException usageError(String message) {
@@ -393,6 +405,9 @@ public final class MemberMain implements Runnable {
                 }
             }
             shards.schemas().upgrade();
+            if (settings.migration() != null) {
+                MigrationContext.createTables(shards);
+            }
             print(allShards, allShards.size() + " shards are ready");
             return 0;
         });
@@ -563,6 +578,9 @@ public final class MemberMain implements Runnable {
                                     "The delay before findings are rechecked, to exclude requests in progress (default: ${DEFAULT-VALUE}).")
                     int waitSeconds)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
+        if (repair) {
+            checkRepairAllowed();
+        }
         return withLongGrace((settings, shards, bindings, stores) -> {
             ConsistencyAudit audit = new ConsistencyAudit(settings, shards, bindings, stores);
             List<Shard> selected = settings.shards().shards().stream()
@@ -604,6 +622,7 @@ public final class MemberMain implements Runnable {
                             ? "--keep and --unbind-from " + keptMember + " (must be different members)"
                             : problem);
         }
+        checkRepairAllowed();
         Account account = new Account(platform, name);
         return withLongGrace((settings, shards, bindings, stores) -> {
             for (long member : List.of(keptMember, unbindFrom)) {

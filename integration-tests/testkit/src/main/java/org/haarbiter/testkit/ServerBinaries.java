@@ -6,12 +6,15 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -172,6 +175,18 @@ public final class ServerBinaries {
             throw new IllegalStateException("no " + libraries + ". Run scripts/install-servers.sh rocketmq");
         }
         return libraries;
+    }
+
+    /** The directory of PostgreSQL's server programs: Debian's, or else the one on the PATH. */
+    public static Path postgresql() throws IOException {
+        Path debian = Path.of("/usr/lib/postgresql");
+        try (Stream<Path> versions = Files.isDirectory(debian) ? Files.list(debian) : Stream.empty()) {
+            Path initdb = versions.map(version -> version.resolve("bin/initdb"))
+                    .filter(Files::isExecutable)
+                    .max(Comparator.naturalOrder())
+                    .orElseGet(() -> onPath("initdb"));
+            return Objects.requireNonNull(initdb.getParent());
+        }
     }
 
     /** BIND 9. */

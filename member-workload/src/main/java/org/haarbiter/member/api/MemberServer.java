@@ -47,12 +47,16 @@ import org.haarbiter.member.core.AccountLockedException;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.IdempotencyKeys;
+import org.haarbiter.member.core.MemberWriter;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.migration.MigrationRouter;
+import org.haarbiter.member.migration.WritesHeldException;
 import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.ratelimit.RateLimits;
+import org.haarbiter.member.read.MemberReader;
 import org.haarbiter.member.read.ReadChain;
 import org.haarbiter.member.read.ReadResult;
 import org.haarbiter.member.search.SearchClient;
@@ -60,6 +64,7 @@ import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.settings.ReadSettings;
 import org.haarbiter.member.settings.TrafficRules;
 import org.haarbiter.member.store.ShardStore;
+import org.haarbiter.member.store.ShardWriter;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -131,8 +136,9 @@ public final class MemberServer implements AutoCloseable {
             .build();
 
     private final MemberSettings settings;
-    private final ShardStore shards;
-    private final Bindings bindings;
+    private final MemberWriter writer;
+    private final MemberReader reader;
+    private final @Nullable MigrationRouter migration;
     private final OutboxRelay relay;
     private final RateLimits limits;
 
@@ -159,8 +165,6 @@ public final class MemberServer implements AutoCloseable {
             MemberSettings settings, ShardStore shards, Bindings bindings, DerivedStores stores, OutboxRelay relay)
             throws IOException {
         this.settings = settings;
-        this.shards = shards;
-        this.bindings = bindings;
         this.relay = relay;
         this.limits = new RateLimits(settings.traffic(), THREADS, Ticker.SYSTEM);
         this.readiness = new Readiness(settings.shards().shards(), shards::ping, Ticker.SYSTEM);
@@ -169,6 +173,10 @@ public final class MemberServer implements AutoCloseable {
                 ? null
                 : new SearchClient(settings, settings.stores().search());
         this.reads = new ReadChain(settings, shards, stores, search, relay::onCacheMiss);
+        MemberWriter direct = new ShardWriter(shards.members(), bindings);
+        this.migration = settings.migration() == null ? null : new MigrationRouter(settings, shards, direct, relay::onChanged);
+        this.writer = migration == null ? direct : migration;
+        this.reader = migration == null ? reads : migration.reader(reads);
         this.hosts = new HashSet<>(settings.hostNames());
         hosts.add(settings.listen().host().toLowerCase(Locale.ROOT));
         try (InputStream in = Objects.requireNonNull(MemberServer.class.getResourceAsStream("openapi.json"))) {
@@ -257,6 +265,8 @@ public final class MemberServer implements AutoCloseable {
         } catch (DerivedStoreException e) {
             logFailure("search", request, e);
             response = jsonResponse(503, Map.of("error", "search is unavailable: retry"));
+        } catch (WritesHeldException e) {
+            response = jsonResponse(503, Map.of("error", e.getMessage() + ": retry"));
         } catch (RuntimeException e) {
             LOG.error("{} {} failed", request.method(), request.uri(), e);
             response = jsonResponse(500, Map.of("error", "internal error (see the service's log)"));
@@ -396,8 +406,8 @@ public final class MemberServer implements AutoCloseable {
                     throw notFound(request);
                 }
                 BindResponse result = route.startsWith("PUT")
-                        ? bindings.bind(member, account, scopedKey(request, caller))
-                        : bindings.unbind(member, account, scopedKey(request, caller));
+                        ? writer.bind(member, account, scopedKey(request, caller))
+                        : writer.unbind(member, account, scopedKey(request, caller));
                 if (result.version() > 0) {
                     relay.onChanged(member);
                 }
@@ -488,7 +498,7 @@ public final class MemberServer implements AutoCloseable {
             long version = 0;
             // Among a billion members IDs may collide; the later member takes the next ID.
             for (id = Math.max(1, ByteBuffer.wrap(hash).getLong() >>> 1); version == 0; id++) {
-                version = shards.members().create(id, token);
+                version = writer.create(id, token);
             }
             id--;
             relay.onChanged(id);
@@ -515,7 +525,7 @@ public final class MemberServer implements AutoCloseable {
 
     private Reply getMember(String caller, long id, long minVersion, long maxStalenessMillis)
             throws RejectedException, ShardException {
-        ReadResult member = reads.member(caller, id, minVersion, maxStalenessMillis);
+        ReadResult member = reader.member(caller, id, minVersion, maxStalenessMillis);
         if (member == null) {
             throw new RejectedException(404, "no member " + id);
         }
@@ -529,7 +539,7 @@ public final class MemberServer implements AutoCloseable {
     private Reply getAccount(String caller, Account account, long maxStalenessMillis)
             throws RejectedException, ShardException {
         try {
-            ReadResult owner = reads.account(caller, account, maxStalenessMillis);
+            ReadResult owner = reader.account(caller, account, maxStalenessMillis);
             if (owner == null) {
                 throw new RejectedException(404, "no member is bound to " + account);
             }
@@ -591,6 +601,9 @@ public final class MemberServer implements AutoCloseable {
     public void close() {
         prober.shutdownNow();
         listener.close();
+        if (migration != null) {
+            migration.close();
+        }
         reads.close();
     }
 

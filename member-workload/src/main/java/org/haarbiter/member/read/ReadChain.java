@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * primary, or search. While the primary is down or slow, a second, longer bound applies. Only primaries report that
  * something does not exist. Thread-safe.
  */
-public final class ReadChain implements AutoCloseable {
+public final class ReadChain implements MemberReader, AutoCloseable {
     private static final Counter READS = Counter.build(
                     "member_reads_total", "The reads that were answered, including those that found nothing.")
             .labelNames("by", "source")
@@ -65,24 +65,13 @@ public final class ReadChain implements AutoCloseable {
         DEGRADED.labels("account");
     }
 
-    /**
-     * Reads a member; null if it does not exist.
-     *
-     * @param minVersion the lowest acceptable version; only a primary's result can be lower
-     * @param maxStalenessMillis lowers both configured bounds; 0 demands the primary
-     * @throws ShardException if the primary is unavailable, and no other source is within the bound
-     */
+    @Override
     public @Nullable ReadResult member(String caller, long id, long minVersion, long maxStalenessMillis)
             throws ShardException {
         return count("id", new Read(caller, maxStalenessMillis, found -> found.version() >= minVersion).member(id));
     }
 
-    /**
-     * Reads the member that has an account; null if there is none.
-     *
-     * @param maxStalenessMillis lowers both configured bounds; 0 demands the primaries
-     * @throws ShardException if a primary is unavailable, and the other sources are too stale or contradict each other
-     */
+    @Override
     public @Nullable ReadResult account(String caller, Account account, long maxStalenessMillis)
             throws ShardException, AccountLockedException {
         String entry = MemberDocument.entry(account);
@@ -90,8 +79,13 @@ public final class ReadChain implements AutoCloseable {
         return count("account", new Read(caller, bound, found -> found.body().contains(entry)).account(account));
     }
 
+    /** Counts an answered read; {@code by} is {@code id} or {@code account}. */
+    public static void countRead(String by, Source source) {
+        READS.labels(by, source.label()).inc();
+    }
+
     private static @Nullable ReadResult count(String by, @Nullable ReadResult result) {
-        READS.labels(by, (result == null ? Source.SHARD : result.source()).label()).inc();
+        countRead(by, result == null ? Source.SHARD : result.source());
         if (result != null && result.degraded()) {
             DEGRADED.labels(by).inc();
         }

@@ -8,7 +8,9 @@ public enum Source {
     REPLICA,
     /** The primary of the member's shard. */
     SHARD,
-    SEARCH;
+    SEARCH,
+    /** The legacy database, during a migration. */
+    LEGACY;
 
     private final String label = SettingsSection.kebab(this);
 

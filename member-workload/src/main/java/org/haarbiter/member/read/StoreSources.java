@@ -67,7 +67,7 @@ final class StoreSources implements ReadSources {
                     SearchClient.Indexed found = search == null ? null : search.get(caller, Long.toString(member), shard);
                     yield found == null ? null : ReadResult.of(found.document(), source, age(found.syncedMillis()));
                 }
-                case SHARD -> throw new IllegalArgumentException("a primary's failure must not look like a miss");
+                case SHARD, LEGACY -> throw new IllegalArgumentException("a primary's failure must not look like a miss");
             };
         } catch (ShardException | DerivedStoreException e) {
             // The breaker reports persistent failures.
@@ -88,7 +88,7 @@ final class StoreSources implements ReadSources {
                 case CACHE -> cache == null ? List.of() : cache.candidates(account);
                 case REPLICA -> shards.ownerFromReplica(account);
                 case SEARCH -> search == null ? List.of() : search.candidates(caller, account);
-                case SHARD -> throw new IllegalArgumentException("a primary's failure must not look like a miss");
+                case SHARD, LEGACY -> throw new IllegalArgumentException("a primary's failure must not look like a miss");
             };
         } catch (ShardException | DerivedStoreException e) {
             LOG.debug("cannot look up {} in source {}", account, source.label(), e);

@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param traffic the callers and their rate limits
  * @param shutdownDelayMillis how long the service accepts requests after SIGTERM, while it reports that it is not ready
  * @param audit the settings of the audit
+ * @param migration the legacy database; null if no migration is configured
  * @param log the log level and format
  */
 public record MemberSettings(
@@ -45,6 +46,7 @@ public record MemberSettings(
         TrafficRules traffic,
         int shutdownDelayMillis,
         Audit audit,
+        @Nullable MigrationSettings migration,
         LogSettings log) {
     /**
      * How the service connects to the groups.
@@ -103,6 +105,7 @@ public record MemberSettings(
                 traffic,
                 shutdownDelayMillis,
                 audit,
+                migration,
                 log);
     }
 
@@ -283,6 +286,7 @@ public record MemberSettings(
                         audit.intAt("max-former-members", 2, 1, 1_000),
                         audit.intAt("threads", 4, 1, 16),
                         audit.intAt("rows-per-second", 20_000, 1, 1_000_000)),
+                root.has("migration") ? MigrationSettings.read(root.section("migration")) : null,
                 LogSettings.read(root.section("log")));
     }
 

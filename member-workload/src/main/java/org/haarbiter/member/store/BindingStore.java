@@ -190,6 +190,7 @@ public final class BindingStore implements Bindings.Steps {
     @Override
     public Decision bind(long member, Account account, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
+        String request = bindRequest(account);
         Statements binding = new Statements()
                 .with(MemberStore.LOCK_MEMBER, member)
                 .with(
@@ -203,14 +204,15 @@ public final class BindingStore implements Bindings.Steps {
                         INSERT_RESULT + "(?, ?, ?, ?, LAST_INSERT_ID())",
                         member,
                         token,
-                        bindRequest(account),
+                        request,
                         Result.BOUND.name());
         return executor.write(shard, member, Step.NEXT, true, connection -> {
             Result rejection = Result.NO_MEMBER;
             try {
                 Long version = queryLong(connection, shard, statements.sql(), statements.values());
                 if (version != null) {
-                    return new Decision(new BindResponse(Result.BOUND, version + 1), true);
+                    BindResponse bound = new BindResponse(Result.BOUND, version + 1);
+                    return new Decision(members.decided(connection, shard, member, token, request, bound), true);
                 }
             } catch (SQLException e) {
                 if (e.getErrorCode() != ShardSql.ER_DUP_ENTRY) {
@@ -238,7 +240,7 @@ public final class BindingStore implements Bindings.Steps {
     }
 
     /** Decides a request that binds nothing. It succeeds if the member already has the account. */
-    private static BindResponse rejectUnlessBound(
+    private BindResponse rejectUnlessBound(
             Connection connection, Shard shard, long member, Account account, String token, Result rejection)
             throws SQLException {
         BindResponse current = lookup(connection, shard, member, account);
@@ -247,13 +249,13 @@ public final class BindingStore implements Bindings.Steps {
     }
 
     /** Stores the proposed result unless the token has one, and returns the response to this request. */
-    private static BindResponse storeResult(
+    private BindResponse storeResult(
             Connection connection, Shard shard, long member, String token, String request, BindResponse proposed)
             throws SQLException {
         String result = proposed.result().name();
         int unused =
                 update(connection, shard, INSERT_OR_KEEP_RESULT, member, token, request, result, proposed.version());
-        return queryList(
+        BindResponse stored = queryList(
                         connection,
                         shard,
                         row -> row.getString(1).equals(request)
@@ -263,6 +265,7 @@ public final class BindingStore implements Bindings.Steps {
                         member,
                         token)
                 .get(0);
+        return members.decided(connection, shard, member, token, request, stored);
     }
 
     private static String bindRequest(Account account) {
@@ -290,7 +293,8 @@ public final class BindingStore implements Bindings.Steps {
                         .with(INSERT_OR_KEEP_RESULT, member, token, bindRequest(account), Result.VOID.name(), 0);
                 Statements statements = members.bumpVersion(unbinding, member);
                 if (insert(connection, shard, statements.sql(), statements.values())) {
-                    return new UnbindResponse(new BindResponse(Result.FREE, version + 1), token);
+                    BindResponse free = new BindResponse(Result.FREE, version + 1);
+                    return new UnbindResponse(members.decided(connection, shard, member, key, request, free), token);
                 }
             }
             BindResponse proposed =

@@ -15,10 +15,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import org.haarbiter.member.core.Account;
+import org.haarbiter.member.core.Bindings.BindResponse;
+import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.migration.core.LoggedRequest;
 import org.haarbiter.member.store.GroupPool.Step;
 import org.haarbiter.member.store.ShardSql.Statements;
 import org.jspecify.annotations.Nullable;
@@ -38,10 +41,31 @@ public final class MemberStore {
     private final ShardMap shards;
     private final List<String> sinks;
 
-    MemberStore(ShardExecutor executor, ShardMap shards, List<String> sinks) {
+    /** Null except during a migration. */
+    private final @Nullable DecisionListener listener;
+
+    MemberStore(ShardExecutor executor, ShardMap shards, List<String> sinks, @Nullable DecisionListener listener) {
         this.executor = executor;
         this.shards = shards;
         this.sinks = sinks;
+        this.listener = listener;
+    }
+
+    MemberStore withListener(DecisionListener decisions) {
+        return new MemberStore(executor, shards, sinks, decisions);
+    }
+
+    List<String> sinks() {
+        return sinks;
+    }
+
+    /** Passes a response to the listener, and returns it. Must precede the commit of the deciding transaction. */
+    BindResponse decided(Connection connection, Shard shard, long member, String token, String request, BindResponse response)
+            throws SQLException {
+        if (listener != null && response.result() != Result.KEY_REUSED) {
+            listener.onDecided(connection, shard, new LoggedRequest(member, token, request, response));
+        }
+        return response;
     }
 
     /** Creates a member if none has this ID. Returns 1, its first version, or 0 if another token created it. */
@@ -55,6 +79,9 @@ public final class MemberStore {
                 "1");
         return executor.write(shard, member, Step.FIRST, true, connection -> {
             if (insert(connection, shard, statements.sql(), statements.values())) {
+                if (listener != null) {
+                    listener.onDecided(connection, shard, LoggedRequest.creation(member, token));
+                }
                 return 1L;
             }
             Long version = queryLong(

@@ -41,8 +41,13 @@ final class ShardSchema {
     private ShardSchema() {}
 
     /** Checks that the shard has this build's version, the required collation and these buckets. */
-    static void checkCurrent(Connection connection, Shard shard, String buckets) throws SQLException {
-        long version = checkUpgradable(connection, shard, buckets);
+    static void checkCurrent(Connection connection, Shard shard, String buckets, boolean migrationConfigured) throws SQLException {
+        Map<String, String> tables = tableComments(connection, shard);
+        long version = checkUpgradable(connection, shard, buckets, tables);
+        // This process would write to the shards behind the legacy database's back.
+        if (!migrationConfigured && tables.containsKey(MigrationShards.FENCE_TABLE)) {
+            throw invalid(shard, "a migration is not complete (the settings must have its 'migration' section)");
+        }
         if (version != VERSION) {
             throw invalid(shard, "schema version " + version + " (must be " + VERSION + ": run 'member schema')");
         }
@@ -50,7 +55,11 @@ final class ShardSchema {
 
     /** Like {@link #checkCurrent}, but accepts and returns an earlier version; 0 for an empty or missing schema. */
     static long checkUpgradable(Connection connection, Shard shard, String buckets) throws SQLException {
-        Map<String, String> tables = tableComments(connection, shard);
+        return checkUpgradable(connection, shard, buckets, tableComments(connection, shard));
+    }
+
+    private static long checkUpgradable(Connection connection, Shard shard, String buckets, Map<String, String> tables)
+            throws SQLException {
         if (tables.isEmpty()) {
             return 0;
         }

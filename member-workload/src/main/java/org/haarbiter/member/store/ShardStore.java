@@ -30,7 +30,7 @@ public final class ShardStore implements AutoCloseable {
         this.shards = settings.shards();
         this.executor = new ShardExecutor(settings, graceMillis);
         this.deferred = new DeferredWriter(executor);
-        this.members = new MemberStore(executor, shards, settings.sinks());
+        this.members = new MemberStore(executor, shards, settings.sinks(), null);
         this.bindings = new BindingStore(executor, shards, deferred, members);
         this.outbox = new OutboxStore(executor);
         this.audit = new AuditStore(executor, shards);
@@ -95,6 +95,16 @@ public final class ShardStore implements AutoCloseable {
     /** Returns once the shard's primary has responded to a statement that does nothing. */
     public void ping(Shard shard) throws ShardException {
         Object unused = executor.autoCommit(shard, connection -> update(connection, shard, "DO 0"));
+    }
+
+    /** The shards as a database of a migration; the caller must close it. */
+    public MigrationShards openMigrationShards() {
+        return new MigrationShards(executor, shards, deferred, members);
+    }
+
+    /** The state of a migration. */
+    public MigrationMetadata migrationMetadata() {
+        return new MigrationMetadata(executor, shards.shards().get(0));
     }
 
     /** The progress of the scheduled audit. */

@@ -1,0 +1,105 @@
+package org.haarbiter.member.migration;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.haarbiter.member.core.MemberProfile;
+import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.migration.core.LegacyMember;
+import org.haarbiter.member.migration.core.MigrationException;
+import org.haarbiter.member.migration.core.MigrationFinding;
+import org.haarbiter.member.migration.core.MigrationPhase;
+import org.haarbiter.member.migration.core.MigrationState;
+import org.haarbiter.member.migration.core.ScanProgress;
+
+/**
+ * Reads all legacy members and records their findings. In the phases {@code copy} and {@code compare} it also copies or
+ * compares them, and saves a checkpoint after each page, so it can be killed anywhere.
+ */
+final class LegacyScanner {
+    private static final int PAGE_SIZE = 2_000;
+
+    private final MigrationContext context;
+
+    LegacyScanner(MigrationContext context) {
+        this.context = context;
+    }
+
+    /** Whether this phase has a scan that must finish before the next step. */
+    static boolean isRequired(MigrationPhase phase) {
+        return phase == MigrationPhase.COPY || phase == MigrationPhase.COMPARE;
+    }
+
+    /** Scans from the checkpoint to the end. Throws {@link MigrationException} as soon as the state changes. */
+    void run(MigrationState state, Consumer<ScanProgress> listener) throws ShardException, InterruptedException {
+        ScanProgress progress = context.metadata.progress(state.phase()).orElse(null);
+        if (progress == null) {
+            progress = ScanProgress.start(context.legacy.countMembers());
+        }
+        listener.accept(progress);
+        while (!progress.done()) {
+            progress = scanPage(state, progress);
+            if (isRequired(state.phase())) {
+                context.metadata.saveProgress(state, progress);
+            }
+            MigrationState current = context.metadata.state();
+            if (!current.equals(state)) {
+                throw new MigrationException("Stopped, because another command has "
+                        + (current.paused() ? "paused the migration." : "changed the state."));
+            }
+            listener.accept(progress);
+        }
+    }
+
+    private ScanProgress scanPage(MigrationState state, ScanProgress from) throws ShardException, InterruptedException {
+        long startNanos = System.nanoTime();
+        int rate = context.settings.copyRate();
+        List<LegacyMember> page = context.legacy.page(from.lastMember(), Math.min(PAGE_SIZE, rate));
+        long readNanos = System.nanoTime() - startNanos;
+        if (!page.isEmpty() && page.get(0).id() <= from.lastMember()) {
+            throw new MigrationException(
+                    "select-page must return IDs above " + from.lastMember() + ", got " + page.get(0).id() + ".");
+        }
+        long last = page.isEmpty() ? Long.MAX_VALUE : page.get(page.size() - 1).id();
+        context.metadata.addFindings(page.stream().flatMap(member -> member.findings().stream()).toList());
+        List<MemberProfile> members = page.stream().map(LegacyMember::storable).toList();
+        if (state.phase() == MigrationPhase.COPY) {
+            context.protocol.copy(state, members);
+        } else if (state.phase() == MigrationPhase.COMPARE) {
+            compare(state, members, from.lastMember(), last);
+        }
+        if (page.isEmpty()) {
+            finish(state, from);
+        }
+        // Besides the rate limit, leave a slow legacy database idle for at least as long as the query took.
+        long minNanos = Math.max(TimeUnit.SECONDS.toNanos(page.size()) / rate, 2 * readNanos);
+        TimeUnit.NANOSECONDS.sleep(minNanos - (System.nanoTime() - startNanos));
+        long elapsedMillis = from.elapsedMillis() + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+        return new ScanProgress(last, from.members() + page.size(), from.total(), elapsedMillis, page.isEmpty());
+    }
+
+    /** Includes the shards' own IDs in the range, to find members that the legacy database does not have. */
+    private void compare(MigrationState state, List<MemberProfile> members, long after, long last) throws ShardException {
+        Set<Long> ids = new TreeSet<>(context.shards.memberIds(after, last, 2 * PAGE_SIZE));
+        members.forEach(member -> ids.add(member.id()));
+        MemberComparator comparator = new MemberComparator(context);
+        context.metadata.addFindings(comparator.confirmDifferences(state, comparator.mismatches(ids, members)));
+    }
+
+    private void finish(MigrationState state, ScanProgress progress) throws ShardException {
+        // The service never deletes members. The comparison would miss the same ones as the copy.
+        if (isRequired(state.phase()) && progress.members() < progress.total()) {
+            context.metadata.resetProgress(state.phase());
+            throw new MigrationException("select-page returned " + progress.members() + " members, but count-members"
+                    + " returned " + progress.total() + ". Correct the statements, then run 'member migrate resume'.");
+        }
+        List<MigrationFinding> findings = new ArrayList<>();
+        for (LegacyDatabase.Holder holder : context.legacy.duplicates()) {
+            findings.addAll(context.legacy.conflicts(holder));
+        }
+        context.metadata.addFindings(findings);
+    }
+}
