@@ -277,6 +277,7 @@ public final class MemberFleet implements AutoCloseable {
         }
         if (stores == Stores.TWO_CENTRES) {
             createTrafficClasses();
+            createEndpointGroup();
         }
         writeSettings(primary.address().port());
         runChecked("schema");
@@ -298,9 +299,6 @@ public final class MemberFleet implements AutoCloseable {
             centre.service().start();
         }
         centres.forEach(MemberFleet::awaitReady);
-        if (stores == Stores.TWO_CENTRES) {
-            createEndpointGroup();
-        }
         awaitDerivedStores();
         progress.accept("the service is up");
     }
