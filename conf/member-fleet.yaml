@@ -15,6 +15,11 @@ series:                             # groups whose names differ by a number, 000
   port: 3306
   schemas: 1                        # per group; the first is named member_0
 
+reads:
+  max-staleness-millis: 5000        # a source that is further behind is skipped
+  outage-staleness-millis: 600000   # the bound while the member's group is down or slow
+  local-networks: [10.0.1.0/24]     # queries to other addresses are counted as remote
+
 site: north
 caches:
   north: {sentinels: ["10.0.1.11:26379", "10.0.2.11:26379", "10.0.3.11:26379"], group: cache-north, credentials-file: cache-credentials.yaml}

@@ -21,7 +21,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
-       scripts/bench.sh member [--runs N] [--shards 16,1000] [--json]
+       scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only] [--json]
        scripts/bench.sh migration [--members N] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]
@@ -70,7 +70,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              first: the masters' embedded servers, and a BIND secondary.
   member     Kills the primary under the member service (docs/explanation/member-service.md) N times (default 1; later runs are warm).
              Compares its clients' outage with that of plain clients, the cost of a binding and a read with a plain insert and select,
-             and the latency with few and with many shards.
+             and the latency with few and with many shards. It first measures the lookups, reads and bindings per second of service
+             CPU time, with --beside also for another built checkout.
   migration  Migrates N members (default 1,000,000) from PostgreSQL under load. Kills the copy, a service instance and the MySQL
              primary, and restarts PostgreSQL. Prints the longest time without a binding, and exits with 1 if any was lost.
   simulate   Runs the arbiter's cores through N simulated histories with faults, and checks the invariants in each. With --groups,
@@ -202,7 +203,7 @@ case $command in
     ;;
   member)
     need_build_tools
-    "$home/scripts/install-servers.sh" mysql bind >&2
+    "$home/scripts/install-servers.sh" mysql redis bind >&2
     build
     run_java benchmarks org.haarbiter.bench.MemberBench "$@"
     ;;

@@ -26,12 +26,14 @@ import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.ReadWorkload;
 import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.WriteWorkload;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.MemberFleet;
 import org.haarbiter.testkit.cluster.ProcessStats;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -84,6 +86,12 @@ public final class MemberBench implements Callable<Integer> {
             defaultValue = "16,1000")
     private List<Integer> shards = List.of();
 
+    @Option(names = "--beside", paramLabel = "CHECKOUT", description = "a built checkout whose throughput is also measured")
+    private @Nullable Path beside;
+
+    @Option(names = "--throughput-only", description = "measure only the requests per second of service CPU time")
+    private boolean throughputOnly;
+
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
 
@@ -101,6 +109,25 @@ public final class MemberBench implements Callable<Integer> {
             System.err.println("--runs " + runs + ", --shards " + shards + " (must be 0 or more, and 1 to 4096 each)");
             return CommandLine.ExitCode.USAGE;
         }
+        if (beside != null) {
+            Path launcher = beside.toAbsolutePath().resolve("scripts/member");
+            if (!Files.isExecutable(launcher)) {
+                System.err.println("--beside " + beside + " has no scripts/member (must be a built checkout)");
+                return CommandLine.ExitCode.USAGE;
+            }
+            results.put("other_requests_per_cpu_second", MemberThroughput.measure(launcher.toString()));
+        }
+        results.put("requests_per_cpu_second", MemberThroughput.measure(Checkout.launcher("member")));
+        if (!throughputOnly) {
+            measureManagedGroup();
+        }
+        if (json) {
+            System.out.println(mapper.writeValueAsString(results));
+        }
+        return 0;
+    }
+
+    private void measureManagedGroup() throws IOException, SQLException, InterruptedException {
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-member-bench-");
         try (MemberFleet fleet =
                 new MemberFleet(workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.NONE, part -> {})) {
@@ -111,10 +138,6 @@ public final class MemberBench implements Callable<Integer> {
             measureCpuCosts(fleet, workDir);
             measureLatencies(fleet, workDir);
         }
-        if (json) {
-            System.out.println(mapper.writeValueAsString(results));
-        }
-        return 0;
     }
 
     private JsonNode runLoad(MemberFleet fleet, String url, int rate, int reads, int seconds, Path ledger)

@@ -169,12 +169,6 @@ public final class Bindings {
         steps.markReleased(member, account, token);
     }
 
-    /** The member that has an account; null if there is none. */
-    public @Nullable Long memberOf(Account account) throws ShardException {
-        Owner owner = steps.owner(account);
-        return owner != null && steps.lookup(owner.member(), account).result() == Result.BOUND ? owner.member() : null;
-    }
-
     /**
      * Resolves any unfinished request for an account according to the member's shard. A request in progress finds its
      * token voided.

@@ -16,6 +16,7 @@ import java.util.stream.Collectors;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Shard;
+import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.ConnectionPoolConfig;
@@ -30,14 +31,14 @@ import redis.clients.jedis.exceptions.JedisException;
  * than the stored one, so concurrent, late and repeated writes are harmless. Thread-safe.
  */
 public final class RedisCache implements WatermarkStore {
-    /** Also points each account at its member. These keys are only hints, so they are never invalidated. */
+    /** Also points each account at its member and watermark. These keys are only hints, and are never invalidated. */
     private static final String PUT_SCRIPT = """
             local have = tonumber(redis.call('HGET', KEYS[1], 'v') or -1)
             if tonumber(ARGV[1]) < have then return 0 end
             redis.call('HSET', KEYS[1], 'v', ARGV[1], 'd', ARGV[2])
             redis.call('PEXPIRE', KEYS[1], ARGV[3])
             for _, a in ipairs(cjson.decode(ARGV[2]).accounts or {}) do
-              redis.call('SET', 'account:' .. a.platform .. ':' .. a.account, KEYS[1], 'PX', ARGV[3])
+              redis.call('SET', 'account:' .. a.platform .. ':' .. a.account, KEYS[1] .. ' ' .. ARGV[4], 'PX', ARGV[3])
             end
             return 1""";
 
@@ -47,6 +48,12 @@ public final class RedisCache implements WatermarkStore {
             if not have or tonumber(ARGV[1]) < have then return 0 end
             redis.call('HSET', KEYS[1], 'v', ARGV[1], 'd', ARGV[2])
             return 1""";
+
+    /** Follows an account's hint in one round trip. */
+    private static final String LOOKUP_SCRIPT = """
+            local id, watermark = string.match(redis.call('GET', KEYS[1]) or '', '^member:(%d+) (.*)')
+            local m = id and redis.call('HMGET', 'member:' .. id, 'v', 'd')
+            return m and m[2] and table.concat({id, m[1], redis.call('PTTL', watermark), m[2]}, ' ') or ''""";
 
     private static final String NOW = """
             local time = redis.call('TIME')
@@ -83,9 +90,10 @@ public final class RedisCache implements WatermarkStore {
 
     private static final String TTL_MILLIS = Long.toString(TTL.toMillis());
     private static final int RESPONSE_TIMEOUT_MILLIS = 100;
-    private static final int MAX_CONNECTIONS = 16;
+    private static final int MAX_CONNECTIONS = 64;
 
     private final MemberSettings.Cache settings;
+    private final ShardMap shards;
     private final Breaker readBreaker;
     private final Breaker updateBreaker;
     private final Breaker connectBreaker;
@@ -93,7 +101,8 @@ public final class RedisCache implements WatermarkStore {
     private volatile @Nullable RedisSentinelClient client;
 
     /** Creates the cache; opens no connection yet. */
-    RedisCache(MemberSettings.Cache settings) {
+    RedisCache(MemberSettings.Cache settings, ShardMap shards) {
+        this.shards = shards;
         this.settings = settings;
         this.readBreaker = new Breaker(Breaker.Kind.CACHE, settings.group());
         this.updateBreaker = new Breaker(Breaker.Kind.CACHE_UPDATES, settings.group());
@@ -169,8 +178,16 @@ public final class RedisCache implements WatermarkStore {
     public List<Long> candidates(Account account) throws DerivedStoreException {
         return execute(readBreaker, redis -> {
             String key = redis.get("account:" + account);
-            return key == null ? List.of() : List.of(Long.valueOf(key.substring(key("").length())));
+            return key == null ? List.of() : List.of(Long.valueOf(key.substring(key("").length(), key.indexOf(' '))));
         });
+    }
+
+    /** Combines {@link #candidates} and {@link #get}; null on a miss. */
+    public @Nullable Cached getCandidate(Account account) throws DerivedStoreException {
+        String[] fields = execute(readBreaker, redis -> redis.eval(LOOKUP_SCRIPT, 1, "account:" + account)).toString().split(" ", 4);
+        return fields.length == 1
+                ? null
+                : new Cached(new MemberDocument(fields[0], Long.parseLong(fields[1]), fields[3]), stalenessMillis(Long.parseLong(fields[2])));
     }
 
     private static @Nullable MemberDocument toDocument(String member, List<String> fields) {
@@ -190,15 +207,15 @@ public final class RedisCache implements WatermarkStore {
 
     @Override
     public void put(Collection<MemberDocument> members) throws DerivedStoreException {
-        write(PUT_SCRIPT, members);
+        write(PUT_SCRIPT, members, id -> watermarkKey(shards.ofMember(Long.parseLong(id))));
     }
 
     @Override
     public void replay(Collection<MemberDocument> members) throws DerivedStoreException {
-        write(REPLAY_SCRIPT, members);
+        write(REPLAY_SCRIPT, members, id -> "");
     }
 
-    private void write(String script, Collection<MemberDocument> members) throws DerivedStoreException {
+    private void write(String script, Collection<MemberDocument> members, Function<String, String> watermarkKey) throws DerivedStoreException {
         Object unused = execute(redis -> {
             try (Pipeline pipeline = redis.pipelined()) {
                 List<Response<Object>> responses = new ArrayList<>();
@@ -206,7 +223,7 @@ public final class RedisCache implements WatermarkStore {
                     responses.add(pipeline.eval(
                             script,
                             List.of(key(document.id())),
-                            List.of(Long.toString(document.version()), document.body(), TTL_MILLIS)));
+                            List.of(Long.toString(document.version()), document.body(), TTL_MILLIS, watermarkKey.apply(document.id()))));
                 }
                 pipeline.sync();
                 // Throws if any write was rejected.

@@ -124,13 +124,11 @@ public final class ReadChain implements MemberReader, AutoCloseable {
                 if (found == null) {
                     continue;
                 }
-                if (newest == null || found.version() >= newest.version()) {
-                    if (found.stalenessMillis() <= boundMillis && matches.test(found)) {
-                        if (source != Source.CACHE) {
-                            sources.fillCache(id);
-                        }
-                        return found;
+                if (isAcceptable(found) && (newest == null || found.version() >= newest.version())) {
+                    if (source != Source.CACHE) {
+                        sources.fillCache(id);
                     }
+                    return found;
                 }
                 newest = found.orNewer(newest);
             }
@@ -164,6 +162,10 @@ public final class ReadChain implements MemberReader, AutoCloseable {
         ReadResult account(Account account) throws ShardException, AccountLockedException {
             if (boundMillis == 0) {
                 return verifyOwner(account);
+            }
+            ReadResult cached = sources.cachedCandidate(account);
+            if (cached != null && isAcceptable(cached)) {
+                return cached;
             }
             for (Source source : LOCAL_SOURCES) {
                 ReadResult found = verifyCandidates(source, account);
@@ -235,6 +237,10 @@ public final class ReadChain implements MemberReader, AutoCloseable {
                 sources.fillCache(found.member());
             }
             return found;
+        }
+
+        private boolean isAcceptable(ReadResult found) {
+            return found.stalenessMillis() <= boundMillis && matches.test(found);
         }
 
         private boolean isHealthy(String group) {

@@ -15,6 +15,10 @@ interface ReadSources extends AutoCloseable {
     /** The members that may have an account, according to the cache, a replica or search; possibly outdated. */
     List<Long> candidates(Source source, String caller, Account account);
 
+    /** The cache's candidate for an account with its document, in one round trip; null if either is missing. */
+    @Nullable
+    ReadResult cachedCandidate(Account account);
+
     /** Reads from the primary, even if its breaker is open; null if there is no such member. */
     @Nullable
     ReadResult memberFromPrimary(long member) throws ShardException;

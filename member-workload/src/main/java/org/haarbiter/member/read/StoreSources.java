@@ -53,10 +53,7 @@ final class StoreSources implements ReadSources {
         Shard shard = settings.shards().ofMember(member);
         try {
             return switch (source) {
-                case CACHE -> {
-                    RedisCache.Cached found = cache == null ? null : cache.get(Long.toString(member), shard);
-                    yield found == null ? null : ReadResult.of(found.document(), source, Math.max(1, found.stalenessMillis()));
-                }
+                case CACHE -> cache == null ? null : toResult(cache.get(Long.toString(member), shard));
                 case REPLICA -> {
                     ShardReader.Replicated found = shards.memberFromReplica(member);
                     yield found == null
@@ -74,6 +71,20 @@ final class StoreSources implements ReadSources {
             LOG.debug("cannot read member {} from source {}", member, source.label(), e);
             return null;
         }
+    }
+
+    @Override
+    public @Nullable ReadResult cachedCandidate(Account account) {
+        try {
+            return cache == null ? null : toResult(cache.getCandidate(account));
+        } catch (DerivedStoreException e) {
+            LOG.debug("cannot look up {} in the cache", account, e);
+            return null;
+        }
+    }
+
+    private static @Nullable ReadResult toResult(RedisCache.@Nullable Cached found) {
+        return found == null ? null : ReadResult.of(found.document(), Source.CACHE, Math.max(1, found.stalenessMillis()));
     }
 
     private static long age(long wallClockMillis) {

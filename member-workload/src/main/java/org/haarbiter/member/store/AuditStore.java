@@ -22,8 +22,6 @@ public final class AuditStore {
     public static final String DUPLICATE_BINDING = "duplicate-binding";
 
     private static final int PAGE_SIZE = 1_000;
-    private static final String SELECT_LOCKED =
-            "SELECT platform, account, member_id, token FROM {}.owner WHERE settled=" + BindingStore.LOCKED;
 
     /** An account of this shard that members have unbound, with the number of those members and one of them. */
     public record FormerMembers(Account account, int members, long member) {}
@@ -117,17 +115,6 @@ public final class AuditStore {
         String sql = "UPDATE {}.owner SET " + clause + " platform=? AND account=?";
         Object unused = executor.autoCommit(
                 shard, connection -> update(connection, shard, sql, account.platform(), account.name()));
-    }
-
-    /** Whether an audit has {@link #lock locked} the account. */
-    public boolean locked(Account account) throws ShardException {
-        return !executor.query(
-                        shards.ofAccount(account),
-                        BindingRow::read,
-                        SELECT_LOCKED + " AND platform=? AND account=?",
-                        account.platform(),
-                        account.name())
-                .isEmpty();
     }
 
     /** The shard's accounts with an unresolved duplicate binding, and the members that were bound but not the owner. */

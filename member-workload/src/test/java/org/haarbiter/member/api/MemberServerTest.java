@@ -113,6 +113,7 @@ class MemberServerTest {
         assertBadRequest("Idempotency-Key: 'short'", "PUT", account, "Idempotency-Key", "short");
         assertBadRequest("member: 'seven'", "GET", "/members/seven");
         assertBadRequest("member: '99999999999999999999'", "GET", "/members/99999999999999999999");
+        assertBadRequest("Max-Staleness-Millis: '-1'", "GET", "/accounts/wechat/anna", "Max-Staleness-Millis", "-1");
         assertBadRequest("Min-Version: 'new'", "GET", "/members/7", "Min-Version", "new");
         assertBadRequest(
                 "platform: 'WeChat'", "PUT", "/members/7/accounts/WeChat/anna", "Idempotency-Key", "long-enough");

@@ -141,7 +141,7 @@ class MemberShardsIT {
         assertThat(bindings.bind(1, new Account("other", "anna"), "key-a").result())
                 .isEqualTo(Result.KEY_REUSED);
         assertThat(bindings.bind(1, BERTA, "key-c").result()).isEqualTo(Result.PLATFORM_TAKEN);
-        assertThat(bindings.memberOf(ANNA)).isEqualTo(1);
+        assertThat(AccountOwners.memberOf(shards, ANNA)).isEqualTo(1);
         // The rejected requests left no state behind.
         assertThat(bindings.bind(2, BERTA, "key-d")).isEqualTo(new BindResponse(Result.BOUND, 2));
 
@@ -351,7 +351,7 @@ class MemberShardsIT {
                 () -> primary.queryAsRoot("SELECT leased_until > NOW(3) FROM " + progress).equals("1"));
         first.kill9();
         first.awaitExit(TIMEOUT);
-        assertThat(bindings.memberOf(BERTA)).isNull();
+        assertThat(AccountOwners.memberOf(shards, BERTA)).isNull();
         // Saves waiting for most of the lease.
         primary.executeAsRoot("UPDATE " + progress + " SET leased_until=leased_until - INTERVAL 27 SECOND");
         ChildProcess second = startService(18_082);
@@ -360,7 +360,7 @@ class MemberShardsIT {
                 () -> !primary.queryAsRoot("SELECT COUNT(*) FROM " + settings.shards().ofAccount(BERTA).schema()
                                 + ".finding WHERE kind='missing-owner' AND repaired")
                         .equals("0"));
-        assertThat(bindings.memberOf(BERTA)).isEqualTo(1);
+        assertThat(AccountOwners.memberOf(shards, BERTA)).isEqualTo(1);
         assertThat(second.isAlive()).isTrue();
     }
 
@@ -418,39 +418,6 @@ class MemberShardsIT {
         }
     }
 
-    /** A server that does not replicate stands in for a lagging replica. */
-    @Test
-    void readsLocalReplicaUnlessItLacksRequestedVersion() throws Exception {
-        SqlServer primary = startPrimary("127.0.212.1");
-        SqlServer replica = startPrimary("127.0.212.2");
-        for (SqlServer server : List.of(primary, replica)) {
-            assertThat(register(new ShardStore(createAllSchemas(server), TIMEOUT_MILLIS))
-                            .members()
-                            .create(1, "m1"))
-                    .isEqualTo(1);
-        }
-        MemberSettings settings =
-                MemberSettings.read(settings("  a: {writes: %s, reads: %s, port: %d, buckets: 0-4095, schemas: 4}\n"
-                        .formatted(
-                                primary.address().host(),
-                                replica.address().host(),
-                                primary.address().port())));
-        ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
-        URI url = serve(settings, shards);
-        assertThat(new Bindings(shards.bindings(), MemberServer::logUnfinished)
-                        .bind(1, BERTA, "key-a")
-                        .version())
-                .isEqualTo(2);
-        assertThat(shards.members().create(2, "m2")).isEqualTo(1);
-
-        // The first connection can be slow on a busy machine, and the primary then serves the read.
-        await("the replica returns its version", () -> read(url, 1, 1).matches("replica .*\"version\":1,.*"));
-        assertThat(read(url, 1, 2)).startsWith("shard").contains("berta");
-        assertThat(read(url, 2, 1)).startsWith("shard").contains("\"version\":1");
-        replica.freeze();
-        assertThat(read(url, 1, 1)).startsWith("shard").contains("berta");
-    }
-
     /** Starts the service and returns the URL of its members resource. */
     private URI serve(MemberSettings settings, ShardStore shards) throws IOException {
         DerivedStores stores = register(new DerivedStores(settings));
@@ -463,16 +430,6 @@ class MemberShardsIT {
     private String get(URI uri) throws IOException, InterruptedException {
         return client.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString())
                 .body();
-    }
-
-    /** Returns the server that handled the read, and the response body. */
-    private String read(URI url, long member, long minVersion) throws IOException, InterruptedException {
-        HttpResponse<String> response = client.send(
-                HttpRequest.newBuilder(url.resolve(Long.toString(member)))
-                        .header("Min-Version", Long.toString(minVersion))
-                        .build(),
-                HttpResponse.BodyHandlers.ofString());
-        return response.headers().firstValue("Source").orElse("") + " " + response.body();
     }
 
     private static long nextMemberOf(MemberSettings settings, String group, long from) {

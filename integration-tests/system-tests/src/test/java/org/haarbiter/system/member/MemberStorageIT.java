@@ -137,7 +137,7 @@ class MemberStorageIT {
             }
             assertThat(unbinds.stream().map(CompletableFuture::join).distinct()).hasSize(1);
             assertThat(binds.stream().map(CompletableFuture::join).distinct()).hasSize(1);
-            assertThat(service.bindings.memberOf(new Account("p" + round, "anna")))
+            assertThat(AccountOwners.memberOf(service.shards, new Account("p" + round, "anna")))
                     .isEqualTo(binds.get(0).join().startsWith("200") ? 2L : null);
         }
     }
@@ -148,7 +148,7 @@ class MemberStorageIT {
         Service service = create("names", "");
         service.createMembers(1);
         service.bind(1, new Account("p", "anna"));
-        assertThat(service.bindings.memberOf(new Account("p", "ANNA"))).isNull();
+        assertThat(AccountOwners.memberOf(service.shards, new Account("p", "ANNA"))).isNull();
         assertThat(service.bindings.unbind(1, new Account("p", "ANNA"), "off").version()).isEqualTo(2);
 
         server().executeAsRoot("ALTER TABLE member_names_0.owner MODIFY account VARCHAR(100) COLLATE utf8mb4_general_ci");
@@ -288,7 +288,7 @@ class MemberStorageIT {
             scheduler.start();
             await("a pass skips the other group's rows", () -> metric("member_audit_skipped_rows") > 0);
             server().executeAsRoot("DELETE FROM member_up_0.owner");
-            await("a later pass restores an owner", () -> healthy.bindings.memberOf(repairable.get(0)) != null);
+            await("a later pass restores an owner", () -> AccountOwners.memberOf(healthy.shards, repairable.get(0)) != null);
             await("the unavailable shard is overdue", () -> metric("member_audit_overdue_shards") == 1);
         }
 

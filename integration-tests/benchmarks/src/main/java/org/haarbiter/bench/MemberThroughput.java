@@ -1,0 +1,145 @@
+package org.haarbiter.bench;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BiConsumer;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.cluster.ProcessStats;
+import org.haarbiter.testkit.cluster.UnmanagedMemberStack;
+import org.haarbiter.testkit.cluster.WorkDirectories;
+
+/**
+ * Saturates the member service with one kind of request at a time, and divides the requests by the CPU time of its
+ * process. Unlike the request rate, this does not depend on the share of the machine that clients and servers take.
+ */
+final class MemberThroughput {
+    private static final int CONNECTIONS = 32;
+
+    /** A multiple of the connections, so that each member's requests are sequential. */
+    private static final int MEMBERS = 2_048;
+
+    /** The best round counts; the first ones include JIT compilation. */
+    private static final int ROUNDS = 4;
+
+    private static final int READS_PER_ROUND = 40 * MEMBERS;
+    private static final int WRITES_PER_ROUND = 4 * MEMBERS;
+    private static final int MAX_ATTEMPTS = 100;
+    private static final String SETTINGS = """
+            groups: {members: {writes: %s, port: %d, buckets: 0-4095, schemas: 16}}
+            rate-limits: {total: 1000000, per-subject: 1000000%s}
+            """ + UnmanagedMemberStack.CACHE;
+
+    private final long servicePid;
+    private final Map<String, Object> results = new LinkedHashMap<>();
+
+    private MemberThroughput(long servicePid) {
+        this.servicePid = servicePid;
+    }
+
+    /** Measures the build behind a {@code member} launcher on new servers. Prints the results and returns them. */
+    static Map<String, Object> measure(String launcher) throws IOException, SQLException {
+        System.out.println("requests per second of service CPU time, " + launcher + ":");
+        try (UnmanagedMemberStack stack = new UnmanagedMemberStack(WorkDirectories.createTemporary("ha-arbiter-member-cost-"))) {
+            HostPort primary = UnmanagedMemberStack.PRIMARY;
+            stack.startMysql(primary);
+            stack.startRedis(UnmanagedMemberStack.REDIS);
+            // Builds without tokens have a further limit, which later ones reject.
+            stack.configure(SETTINGS.formatted(primary.host(), primary.port(), ", other-callers: 1000000"));
+            if (stack.run(launcher, "check").exitCode() != 0) {
+                stack.configure(SETTINGS.formatted(primary.host(), primary.port(), ""));
+            }
+            ChildProcess schema = stack.run(launcher, "schema");
+            if (schema.exitCode() != 0) {
+                throw new IOException("member schema: " + schema.logTail());
+            }
+            return new MemberThroughput(stack.serve(launcher).pid()).run();
+        }
+    }
+
+    private Map<String, Object> run() throws IOException {
+        String[] members = new String[MEMBERS];
+        send(0, MEMBERS, i -> "POST /members", (i, response) ->
+                members[i] = "/members/" + response.replaceFirst("(?s).*\"member\":\"(\\d+).*", "$1"));
+        send(MEMBERS, MEMBERS, i -> "PUT " + members[i % MEMBERS] + "/accounts/login/user-" + i % MEMBERS, (i, response) -> {});
+        measureRounds("lookups_by_account", READS_PER_ROUND, i -> "GET /accounts/login/user-" + i % MEMBERS);
+        measureRounds("reads_by_id", READS_PER_ROUND, i -> "GET " + members[i % MEMBERS]);
+        measureRounds(
+                "binds_and_unbinds",
+                WRITES_PER_ROUND,
+                i -> (i / MEMBERS % 2 == 0 ? "PUT " : "DELETE ") + members[i % MEMBERS] + "/accounts/shop/user-" + i % MEMBERS);
+        return results;
+    }
+
+    private void measureRounds(String name, int count, IntFunction<String> request) throws IOException {
+        List<Long> rates = new ArrayList<>();
+        AtomicInteger cached = new AtomicInteger();
+        for (int round = 1; round <= ROUNDS; round++) {
+            double before = ProcessStats.cpuSeconds(servicePid);
+            send(round * count, count, request, (i, response) -> cached.addAndGet(response.contains("Source: cache") ? 1 : 0));
+            rates.add(Math.round(count / (ProcessStats.cpuSeconds(servicePid) - before)));
+        }
+        results.put(name, Collections.max(rates));
+        System.out.printf(
+                "  %-20s %,7d (best of %s; %.0f %% from the cache)%n",
+                name.replace('_', ' '), Collections.max(rates), rates, 100.0 * cached.get() / (ROUNDS * count));
+    }
+
+    /** Sends numbered requests. Plain sockets leave more of the machine to the service than the JDK's client does. */
+    private static void send(int first, int count, IntFunction<String> request, BiConsumer<Integer, String> onResponse) {
+        HostPort service = UnmanagedMemberStack.SERVICE;
+        List<CompletableFuture<Void>> clients = new ArrayList<>();
+        for (int connection = 0; connection < CONNECTIONS; connection++) {
+            int start = first + connection;
+            Runnable client = () -> {
+                try (Socket socket = new Socket(service.host(), service.port())) {
+                    socket.setSoTimeout(60_000);
+                    for (int i = start; i < first + count; i += CONNECTIONS) {
+                        String text = request.apply(i) + " HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: request-" + i;
+                        onResponse.accept(i, exchange(socket, text + "\r\n\r\n"));
+                    }
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+            };
+            clients.add(CompletableFuture.runAsync(client, task -> DaemonThreads.create("client", task).start()));
+        }
+        clients.forEach(CompletableFuture::join);
+    }
+
+    private static String exchange(Socket socket, String request) throws IOException {
+        byte[] buffer = new byte[1_024];
+        for (int attempt = 1; ; attempt++) {
+            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            int length = 0;
+            // Every response ends with a short JSON object.
+            while (length == 0 || buffer[length - 1] != '}') {
+                int read = socket.getInputStream().read(buffer, length, buffer.length - length);
+                if (read <= 0) {
+                    throw new IOException("incomplete response to " + request);
+                }
+                length += read;
+            }
+            String response = new String(buffer, 0, length, StandardCharsets.UTF_8);
+            if (response.startsWith("HTTP/1.1 200")) {
+                return response;
+            }
+            if (!response.contains("Retry-After") || attempt == MAX_ATTEMPTS) {
+                throw new IOException(request + response);
+            }
+            LockSupport.parkNanos(200_000_000);
+        }
+    }
+}
