@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
+import java.util.function.IntFunction;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.ChildProcess;
@@ -32,10 +33,9 @@ final class MemberThroughput {
     private static final int MEMBERS = 2_048;
 
     /** The best round counts; the first ones include JIT compilation. */
-    private static final int ROUNDS = 4;
+    private static final int ROUNDS = 8;
 
-    private static final int READS_PER_ROUND = 40 * MEMBERS;
-    private static final int WRITES_PER_ROUND = 4 * MEMBERS;
+    private static final int CPU_SECONDS_PER_ROUND = 3;
     private static final int MAX_ATTEMPTS = 100;
     private static final String SETTINGS = """
             groups: {members: {writes: %s, port: %d, buckets: 0-4095, schemas: 16}}
@@ -74,27 +74,34 @@ final class MemberThroughput {
         send(0, MEMBERS, i -> "POST /members", (i, response) ->
                 members[i] = "/members/" + response.replaceFirst("(?s).*\"member\":\"(\\d+).*", "$1"));
         send(MEMBERS, MEMBERS, i -> "PUT " + members[i % MEMBERS] + "/accounts/login/user-" + i % MEMBERS, (i, response) -> {});
-        measureRounds("lookups_by_account", READS_PER_ROUND, i -> "GET /accounts/login/user-" + i % MEMBERS);
-        measureRounds("reads_by_id", READS_PER_ROUND, i -> "GET " + members[i % MEMBERS]);
+        measureRounds("lookups_by_account", 4 * MEMBERS, i -> "GET /accounts/login/user-" + i % MEMBERS);
+        measureRounds("reads_by_id", 4 * MEMBERS, i -> "GET " + members[i % MEMBERS]);
         measureRounds(
                 "binds_and_unbinds",
-                WRITES_PER_ROUND,
+                2 * MEMBERS,
                 i -> (i / MEMBERS % 2 == 0 ? "PUT " : "DELETE ") + members[i % MEMBERS] + "/accounts/shop/user-" + i % MEMBERS);
         return results;
     }
 
-    private void measureRounds(String name, int count, IntFunction<String> request) throws IOException {
+    private void measureRounds(String name, int batch, IntFunction<String> request) throws IOException {
         List<Long> rates = new ArrayList<>();
         AtomicInteger cached = new AtomicInteger();
-        for (int round = 1; round <= ROUNDS; round++) {
+        int sent = 0;
+        for (int round = 0; round < ROUNDS; round++) {
             double before = ProcessStats.cpuSeconds(servicePid);
-            send(round * count, count, request, (i, response) -> cached.addAndGet(response.contains("Source: cache") ? 1 : 0));
-            rates.add(Math.round(count / (ProcessStats.cpuSeconds(servicePid) - before)));
+            int sentBefore = sent;
+            double seconds = 0;
+            while (seconds < CPU_SECONDS_PER_ROUND) {
+                sent += batch;
+                send(sent, batch, request, (i, response) -> cached.addAndGet(response.contains("Source: cache") ? 1 : 0));
+                seconds = ProcessStats.cpuSeconds(servicePid) - before;
+            }
+            rates.add(Math.round((sent - sentBefore) / seconds));
         }
         results.put(name, Collections.max(rates));
         System.out.printf(
                 "  %-20s %,7d (best of %s; %.0f %% from the cache)%n",
-                name.replace('_', ' '), Collections.max(rates), rates, 100.0 * cached.get() / (ROUNDS * count));
+                name.replace('_', ' '), Collections.max(rates), rates, 100.0 * cached.get() / sent);
     }
 
     /** Sends numbered requests. Plain sockets leave more of the machine to the service than the JDK's client does. */

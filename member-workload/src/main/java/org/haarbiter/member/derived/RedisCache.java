@@ -154,13 +154,26 @@ public final class RedisCache implements WatermarkStore {
     }
 
     private <T> T execute(Function<RedisSentinelClient, T> command) throws DerivedStoreException {
-        return execute(updateBreaker, command);
+        return withClient(redis -> updateBreaker.call(() -> command.apply(redis), DerivedStoreException::new));
     }
 
-    private <T> T execute(Breaker breaker, Function<RedisSentinelClient, T> command) throws DerivedStoreException {
+    /** Runs a client's read. It is never the breaker's trial call, so no client waits for a cache known to be slow. */
+    private <T> T read(Function<RedisSentinelClient, T> command) throws DerivedStoreException {
+        return withClient(redis -> {
+            if (readBreaker.diverts(() -> command.apply(redis))) {
+                throw new DerivedStoreException("the circuit breaker of cache " + settings.group() + " is open");
+            }
+            return readBreaker.record(() -> command.apply(redis));
+        });
+    }
+
+    private interface ClientCall<T> {
+        T run(RedisSentinelClient redis) throws DerivedStoreException;
+    }
+
+    private <T> T withClient(ClientCall<T> call) throws DerivedStoreException {
         try {
-            RedisSentinelClient redis = client();
-            return breaker.call(() -> command.apply(redis), DerivedStoreException::new);
+            return call.run(client());
         } catch (JedisException e) {
             throw new DerivedStoreException("group " + settings.group() + ": " + e.getMessage(), e);
         }
@@ -176,7 +189,7 @@ public final class RedisCache implements WatermarkStore {
 
     /** The member that was last cached with an account, if any. It may have unbound the account since. */
     public List<Long> candidates(Account account) throws DerivedStoreException {
-        return execute(readBreaker, redis -> {
+        return read(redis -> {
             String key = redis.get("account:" + account);
             return key == null ? List.of() : List.of(Long.valueOf(key.substring(key("").length(), key.indexOf(' '))));
         });
@@ -184,7 +197,7 @@ public final class RedisCache implements WatermarkStore {
 
     /** Combines {@link #candidates} and {@link #get}; null on a miss. */
     public @Nullable Cached getCandidate(Account account) throws DerivedStoreException {
-        String[] fields = execute(readBreaker, redis -> redis.eval(LOOKUP_SCRIPT, 1, "account:" + account)).toString().split(" ", 4);
+        String[] fields = read(redis -> redis.eval(LOOKUP_SCRIPT, 1, "account:" + account)).toString().split(" ", 4);
         return fields.length == 1
                 ? null
                 : new Cached(new MemberDocument(fields[0], Long.parseLong(fields[1]), fields[3]), stalenessMillis(Long.parseLong(fields[2])));
@@ -306,7 +319,7 @@ public final class RedisCache implements WatermarkStore {
 
     /** Reads a member and the age of its shard's watermark from the same server; null on a miss. */
     public @Nullable Cached get(String member, Shard shard) throws DerivedStoreException {
-        return execute(readBreaker, redis -> {
+        return read(redis -> {
                     try (Pipeline pipeline = redis.pipelined()) {
                         Response<Long> ttl = pipeline.pttl(watermarkKey(shard));
                         Response<List<String>> fields = pipeline.hmget(key(member), "v", "d");
