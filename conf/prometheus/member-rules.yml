@@ -54,6 +54,38 @@ groups:
           summary: "Instance {{ $labels.instance }} rejected its changed settings"
           description: "The previous rules stay in effect, but a restart would fail. Run 'member check', fix the file and reload again."
           runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberservicereloadfailed'
+      - alert: MemberServiceBreakerOpen
+        expr: max by (kind, name) (member_breaker_open == 1 and rate(member_breaker_rejected_calls_total[2m]) > 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The circuit breaker of {{ $labels.kind }} {{ $labels.name }} is open and rejects calls"
+          description: "The dependency fails or is slow. Reads use the next source, and changes wait in the outbox. Run 'hactl status' and check the dependency's load."
+          runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberservicebreakeropen'
+      - alert: MemberServiceReadsDegraded
+        expr: sum(rate(member_degraded_reads_total[2m])) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Reads exceed the normal staleness bound"
+          description: "A group is down or slow. Its reads fail once the data is older than 'reads.outage-staleness-millis'. Run 'hactl status'."
+          runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberservicereadsdegraded'
+      - alert: MemberServiceCacheHitRateLow
+        expr: sum by (instance) (rate(member_reads_total{source!="cache"}[5m])) / (sum by (instance) (rate(member_reads_total[5m])) > 10) > 0.5 and on (instance) member_breaker_open{kind="cache"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cache answers less than half of the reads of {{ $labels.instance }}"
+          description: "The databases take the other reads. Check the cache's memory and evictions, and whether callers demand the primary."
+          runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberservicecachehitratelow'
+      - alert: MemberServiceRemoteReadsHigh
+        expr: sum by (instance) (rate(member_remote_reads_total[5m])) / (sum by (instance) (rate(member_reads_total[5m])) > 10) > 0.2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 20 % of the reads of {{ $labels.instance }} go to another data centre"
+          description: "Check the local cache and replicas, the traffic classes, and 'reads.local-networks'."
+          runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberserviceremotereadshigh'
       - alert: MemberServiceCacheStale
         expr: min by (store) (member_cache_staleness_seconds) > 30
         for: 2m
@@ -118,3 +150,27 @@ groups:
           summary: "Some shards have had no complete audit for two intervals"
           description: "A group is unavailable, or the audit is throttled too much for the amount of data. Check the service's log."
           runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberserviceauditoverdue'
+      - alert: MemberServiceMigrationWritesStopped
+        expr: member_migration_state_confirmed == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Instance {{ $labels.instance }} has stopped writes during a migration"
+          description: "The instance cannot confirm the migration's state: the first group is unreachable, or 'member schema' has not run. Run 'member migrate status'."
+          runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberservicemigrationwritesstopped'
+      - alert: MemberServiceMigrationMirrorFailing
+        expr: sum(rate(member_migration_mirror_failures_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Dual writes keep failing during a migration"
+          description: "The changes are retried. The service's log gives the error, and 'member migrate status' the backlog."
+          runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberservicemigrationmirrorfailing'
+      - alert: MemberServiceMigrationMismatch
+        expr: sum(increase(member_migration_comparisons_total{result="different"}[15m])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The shards and the legacy database returned different data"
+          description: "Do not cut over. Run 'member migrate status' and check the service's log."
+          runbook_url: '{{ range query "member:runbook:info" }}{{ .Labels.url }}{{ end }}#memberservicemigrationmismatch'

@@ -140,6 +140,108 @@ tests:
       - eval_time: 6m
         alertname: MemberServiceReloadFailed
         exp_alerts: []
+  - name: MemberServiceBreakerOpen fires
+    interval: 1m
+    input_series:
+      - *master
+      - {series: 'member_breaker_open{kind="group", name="a"}', values: '1x7'}
+      - {series: 'member_breaker_rejected_calls_total{kind="group", name="a"}', values: '0+5x7'}
+      - {series: 'member_breaker_open{kind="search", name="idle"}', values: '1x7'}
+      - {series: 'member_breaker_rejected_calls_total{kind="search", name="idle"}', values: '5x7'}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: MemberServiceBreakerOpen
+        exp_alerts:
+          - exp_labels: {kind: "group", name: "a", severity: "warning"}
+            exp_annotations:
+              summary: "The circuit breaker of group a is open and rejects calls"
+              description: "The dependency fails or is slow. Reads use the next source, and changes wait in the outbox. Run 'hactl status' and check the dependency's load."
+              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicebreakeropen"
+  - name: MemberServiceBreakerOpen is quiet
+    interval: 1m
+    input_series:
+      - {series: 'member_breaker_open{kind="group", name="a"}', values: '0x7'}
+      - {series: 'member_breaker_rejected_calls_total{kind="group", name="a"}', values: '0+5x7'}
+      - {series: 'member_breaker_open{kind="search", name="idle"}', values: '1x7'}
+      - {series: 'member_breaker_rejected_calls_total{kind="search", name="idle"}', values: '5x7'}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: MemberServiceBreakerOpen
+        exp_alerts: []
+  - name: MemberServiceReadsDegraded fires
+    interval: 1m
+    input_series:
+      - *master
+      - {series: 'member_degraded_reads_total{by="id"}', values: '0+5x8'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: MemberServiceReadsDegraded
+        exp_alerts:
+          - exp_labels: {severity: "warning"}
+            exp_annotations:
+              summary: "Reads exceed the normal staleness bound"
+              description: "A group is down or slow. Its reads fail once the data is older than 'reads.outage-staleness-millis'. Run 'hactl status'."
+              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicereadsdegraded"
+  - name: MemberServiceReadsDegraded is quiet
+    interval: 1m
+    input_series:
+      - {series: 'member_degraded_reads_total{by="id"}', values: '5x8'}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: MemberServiceReadsDegraded
+        exp_alerts: []
+  - name: MemberServiceCacheHitRateLow fires
+    interval: 1m
+    input_series:
+      - *master
+      - {series: 'member_reads_total{instance="a", source="cache"}', values: '0+600x20'}
+      - {series: 'member_reads_total{instance="a", source="shard"}', values: '0+900x20'}
+      - {series: 'member_reads_total{instance="no-cache", source="shard"}', values: '0+900x20'}
+      - {series: 'member_breaker_open{instance="a", kind="cache"}', values: '0x20'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MemberServiceCacheHitRateLow
+        exp_alerts:
+          - exp_labels: {instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "The cache answers less than half of the reads of a"
+              description: "The databases take the other reads. Check the cache's memory and evictions, and whether callers demand the primary."
+              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicecachehitratelow"
+  - name: MemberServiceCacheHitRateLow is quiet
+    interval: 1m
+    input_series:
+      - {series: 'member_reads_total{instance="a", source="cache"}', values: '0+9000x20'}
+      - {series: 'member_reads_total{instance="a", source="shard"}', values: '0+900x20'}
+      - {series: 'member_reads_total{instance="no-cache", source="shard"}', values: '0+900x20'}
+      - {series: 'member_breaker_open{instance="a", kind="cache"}', values: '0x20'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MemberServiceCacheHitRateLow
+        exp_alerts: []
+  - name: MemberServiceRemoteReadsHigh fires
+    interval: 1m
+    input_series:
+      - *master
+      - {series: 'member_reads_total{instance="a"}', values: '0+900x20'}
+      - {series: 'member_remote_reads_total{instance="a"}', values: '0+450x20'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MemberServiceRemoteReadsHigh
+        exp_alerts:
+          - exp_labels: {instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "More than 20 % of the reads of a go to another data centre"
+              description: "Check the local cache and replicas, the traffic classes, and 'reads.local-networks'."
+              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberserviceremotereadshigh"
+  - name: MemberServiceRemoteReadsHigh is quiet
+    interval: 1m
+    input_series:
+      - {series: 'member_reads_total{instance="a"}', values: '0+900x20'}
+      - {series: 'member_remote_reads_total{instance="a"}', values: '0+9x20'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MemberServiceRemoteReadsHigh
+        exp_alerts: []
   - name: MemberServiceCacheStale fires
     interval: 1m
     input_series:
@@ -319,4 +421,70 @@ tests:
     alert_rule_test:
       - eval_time: 35m
         alertname: MemberServiceAuditOverdue
+        exp_alerts: []
+  - name: MemberServiceMigrationWritesStopped fires
+    interval: 1m
+    input_series:
+      - *master
+      - {series: 'member_migration_state_confirmed{instance="a"}', values: '0x6'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: MemberServiceMigrationWritesStopped
+        exp_alerts:
+          - exp_labels: {instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "Instance a has stopped writes during a migration"
+              description: "The instance cannot confirm the migration's state: the first group is unreachable, or 'member schema' has not run. Run 'member migrate status'."
+              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicemigrationwritesstopped"
+  - name: MemberServiceMigrationWritesStopped is quiet
+    interval: 1m
+    input_series:
+      - {series: 'member_migration_state_confirmed{instance="a"}', values: '1x6'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: MemberServiceMigrationWritesStopped
+        exp_alerts: []
+  - name: MemberServiceMigrationMirrorFailing fires
+    interval: 1m
+    input_series:
+      - *master
+      - {series: 'member_migration_mirror_failures_total', values: '0+5x10'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: MemberServiceMigrationMirrorFailing
+        exp_alerts:
+          - exp_labels: {severity: "warning"}
+            exp_annotations:
+              summary: "Dual writes keep failing during a migration"
+              description: "The changes are retried. The service's log gives the error, and 'member migrate status' the backlog."
+              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicemigrationmirrorfailing"
+  - name: MemberServiceMigrationMirrorFailing is quiet
+    interval: 1m
+    input_series:
+      - {series: 'member_migration_mirror_failures_total', values: '5x10'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: MemberServiceMigrationMirrorFailing
+        exp_alerts: []
+  - name: MemberServiceMigrationMismatch fires
+    interval: 1m
+    input_series:
+      - *master
+      - {series: 'member_migration_comparisons_total{result="different"}', values: '0 0 1x6'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: MemberServiceMigrationMismatch
+        exp_alerts:
+          - exp_labels: {severity: "warning"}
+            exp_annotations:
+              summary: "The shards and the legacy database returned different data"
+              description: "Do not cut over. Run 'member migrate status' and check the service's log."
+              runbook_url: "http://m1:7301/docs/reference/member-service-metrics.md#memberservicemigrationmismatch"
+  - name: MemberServiceMigrationMismatch is quiet
+    interval: 1m
+    input_series:
+      - {series: 'member_migration_comparisons_total{result="different"}', values: '1x6'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: MemberServiceMigrationMismatch
         exp_alerts: []

@@ -275,11 +275,11 @@ public final class MemberMain implements Runnable {
                     new ConsistencyAudit(settings, shards, bindings, stores),
                     true,
                     Duration.ofSeconds(ConsistencyAudit.RECHECK_DELAY_SECONDS));
+            ProcessSignals signals = handleSignals();
             try (RocketMqTopics streams = new RocketMqTopics(settings);
                     OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, streams.all());
                     MemberServer server = new MemberServer(settings, shards, bindings, stores, relay);
                     AuditScheduler auditScheduler = new AuditScheduler(settings, shards, auditor, Duration.ofSeconds(auditSeconds))) {
-                ProcessSignals signals = handleSignals();
                 relay.start();
                 if (settings.migration() == null) {
                     auditScheduler.start();

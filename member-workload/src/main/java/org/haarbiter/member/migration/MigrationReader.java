@@ -28,6 +28,11 @@ final class MigrationReader implements MemberReader {
             .labelNames("result")
             .register();
 
+    static {
+        // The alert would miss the first difference if the series appeared only then.
+        COMPARISONS.labels("different").inc(0);
+    }
+
     private interface ShardRead {
         @Nullable
         ReadResult run() throws ShardException, AccountLockedException;

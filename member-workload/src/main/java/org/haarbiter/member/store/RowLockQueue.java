@@ -8,6 +8,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.ratelimit.CallerContext;
 
 /**
  * Makes requests wait for a row in the service rather than in the server, where each would occupy one of the group's few
@@ -32,7 +33,7 @@ final class RowLockQueue {
     private record Row(Semaphore permit, int users) {}
 
     private final Map<Object, Row> rows = new ConcurrentHashMap<>();
-    private final Semaphore waiters = new Semaphore(MAX_WAITERS);
+    private final Map<String, Semaphore> waitersByCaller = new ConcurrentHashMap<>();
     private final long timeoutNanos;
 
     RowLockQueue(long timeoutNanos) {
@@ -60,11 +61,16 @@ final class RowLockQueue {
         }
     }
 
+    /** Each caller has its own limit, so that a flood on a few rows does not fail other callers' brief waits. */
+    private Semaphore waiters() {
+        return waitersByCaller.computeIfAbsent(CallerContext.current().name(), name -> new Semaphore(MAX_WAITERS));
+    }
+
     private boolean acquire(Row row) {
         if (row.permit().tryAcquire()) {
             return true;
         }
-        if (row.users() > MAX_WAITERS_PER_ROW || !waiters.tryAcquire()) {
+        if (row.users() > MAX_WAITERS_PER_ROW || !waiters().tryAcquire()) {
             return false;
         }
         try {
@@ -73,7 +79,7 @@ final class RowLockQueue {
             Thread.currentThread().interrupt();
             return false;
         } finally {
-            waiters.release();
+            waiters().release();
         }
     }
 
@@ -90,12 +96,12 @@ final class RowLockQueue {
             } catch (ShardException e) {
                 // A later failure does not show that an earlier commit failed.
                 unknownOutcome = e.outcomeUnknown() ? e : unknownOutcome;
-                if (!e.isLockConflict() || System.nanoTime() - deadlineNanos >= 0 || !waiters.tryAcquire()) {
+                if (!e.isLockConflict() || System.nanoTime() - deadlineNanos >= 0 || !waiters().tryAcquire()) {
                     CONFLICTS.inc(e.isLockConflict() ? 1 : 0);
                     throw Objects.requireNonNullElse(unknownOutcome, e);
                 }
                 LockSupport.parkNanos(pause);
-                waiters.release();
+                waiters().release();
             }
         }
     }

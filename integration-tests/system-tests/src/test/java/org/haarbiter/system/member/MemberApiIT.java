@@ -222,6 +222,8 @@ class MemberApiIT {
         for (String path : List.of(account, "/members/7", "/members?platform=wechat&limit=5", "/members?limit=5&platform=wechat")) {
             assertDescribed(404, get(path));
         }
+        // Its default value would raise an alert on every instance without a migration.
+        assertThat(get("/metrics").body()).contains("member_ready 1").doesNotContain("member_migration_state_confirmed 0");
         assertDescribed(400, get("/members/seven"));
         assertDescribed(401, send("unknown", "GET", member).join());
         assertDescribed(
