@@ -150,7 +150,7 @@ public final class MemberServer implements AutoCloseable {
     private final HttpListener listener;
     private final LogThrottle<String> failureLog = new LogThrottle<>(Duration.ofSeconds(1));
     private final String openApi;
-    private final Readiness readiness;
+    private final ReadinessProbe readiness;
     private final ScheduledExecutorService prober =
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("readiness"));
     private final AtomicInteger inProgress = new AtomicInteger();
@@ -167,7 +167,7 @@ public final class MemberServer implements AutoCloseable {
         this.settings = settings;
         this.relay = relay;
         this.limits = new RateLimits(settings.traffic(), THREADS, Ticker.SYSTEM);
-        this.readiness = new Readiness(settings.shards().shards(), shards::ping, Ticker.SYSTEM);
+        this.readiness = new ReadinessProbe(settings.shards().shards(), shards::ping, Ticker.SYSTEM);
         RELOAD_SUCCESSFUL.set(1);
         this.search = settings.stores().search() == null
                 ? null

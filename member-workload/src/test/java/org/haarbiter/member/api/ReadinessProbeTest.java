@@ -8,12 +8,12 @@ import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.junit.jupiter.api.Test;
 
-class ReadinessTest {
+class ReadinessProbeTest {
     private long seconds;
     private Set<String> available = Set.of();
 
-    private Readiness readiness(String... groups) {
-        return new Readiness(
+    private ReadinessProbe readiness(String... groups) {
+        return new ReadinessProbe(
                 Stream.of(groups).map(group -> new Shard(group, "member_0")).toList(),
                 shard -> {
                     if (!available.contains(shard.group())) {
@@ -23,7 +23,7 @@ class ReadinessTest {
                 () -> seconds * 1_000_000_000);
     }
 
-    private boolean isReadyAfter(int elapsedSeconds, Readiness readiness, String... availableGroups) {
+    private boolean isReadyAfter(int elapsedSeconds, ReadinessProbe readiness, String... availableGroups) {
         seconds += elapsedSeconds;
         available = Set.of(availableGroups);
         readiness.probe();
@@ -32,14 +32,14 @@ class ReadinessTest {
 
     @Test
     void anyGroupSuffices() {
-        Readiness readiness = readiness("a", "b", "c");
+        ReadinessProbe readiness = readiness("a", "b", "c");
         assertThat(readiness.problem()).isNotNull();
         assertThat(Stream.of("a", "c", "b")).allMatch(group -> isReadyAfter(60, readiness, group));
     }
 
     @Test
     void isolatedInstanceBecomesUnreadyUnlessItStillServesReads() {
-        Readiness readiness = readiness("a", "b");
+        ReadinessProbe readiness = readiness("a", "b");
         assertThat(isReadyAfter(0, readiness, "a")).isTrue();
         assertThat(isReadyAfter(9, readiness)).isTrue();
         readiness.onSuccess();
@@ -51,7 +51,7 @@ class ReadinessTest {
 
     @Test
     void outageOfOnlyGroupKeepsInstanceReady() {
-        Readiness readiness = readiness("a", "a");
+        ReadinessProbe readiness = readiness("a", "a");
         assertThat(isReadyAfter(0, readiness)).isFalse();
         assertThat(isReadyAfter(1, readiness, "a")).isTrue();
         assertThat(isReadyAfter(60, readiness)).isTrue();

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * make any of them unready: clients would lose the other groups and the caches too. Only one thread may call
  * {@link #probe}; the other methods are thread-safe and do not block.
  */
-final class Readiness {
+final class ReadinessProbe {
     /** Longer than a failover of all groups at once, as after the loss of a site. */
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
@@ -37,7 +37,7 @@ final class Readiness {
     private volatile boolean connected;
     private volatile @Nullable String failure = "no database group has responded yet";
 
-    Readiness(List<Shard> shards, Probe probe, Ticker ticker) {
+    ReadinessProbe(List<Shard> shards, Probe probe, Ticker ticker) {
         this.targets = new ArrayList<>(shards.stream()
                 .collect(Collectors.toMap(Shard::group, shard -> shard, (first, other) -> first))
                 .values());
