@@ -21,11 +21,13 @@ reads:
   local-networks: [10.0.1.0/24]     # queries to other addresses are counted as remote
 
 site: north
-caches:
+caches:                             # optional: ca-file, sentinel-credentials-file, sentinel-ca-file
   north: {sentinels: ["10.0.1.11:26379", "10.0.2.11:26379", "10.0.3.11:26379"], group: cache-north, credentials-file: cache-credentials.yaml}
   south: {sentinels: ["10.0.1.11:26379", "10.0.2.11:26379", "10.0.3.11:26379"], group: cache-south, credentials-file: cache-credentials.yaml}
 
-stream: {name-servers: ["10.0.1.21:9876", "10.0.2.21:9876"], topic: members}
+streams:                            # one per site, each with every change; or a single 'stream'. Optional: credentials-file, ca-file
+  north: {name-servers: ["10.0.1.21:9876"], topic: members}
+  south: {name-servers: ["10.0.2.21:9876"], topic: members}
 
 search:
   reads: members-search.db.example:9200       # the arbiter's DNS name for the primary cluster

@@ -300,10 +300,19 @@ public final class SearchCluster implements WatermarkStore {
      */
     public String generation() throws DerivedStoreException {
         long now = System.nanoTime();
-        String path = "/" + index + "/_settings/index.uuid,index.history.uuid?ignore_unavailable=true";
-        String value = String.join(",", new TreeSet<>(request("GET", path, "").findValuesAsText("uuid")));
+        String value = parseGeneration(request("GET", generationPath(index), ""));
         lastGeneration = new Generation(value, now);
         return value;
+    }
+
+    /** The request path for the {@link #generation} of an index. */
+    public static String generationPath(String index) {
+        return "/" + index + "/_settings/index.uuid,index.history.uuid?ignore_unavailable=true";
+    }
+
+    /** The generation in a response to {@link #generationPath}. */
+    public static String parseGeneration(JsonNode response) {
+        return String.join(",", new TreeSet<>(response.findValuesAsText("uuid")));
     }
 
     private String recentGeneration() throws DerivedStoreException {

@@ -20,10 +20,7 @@ import org.haarbiter.member.store.ShardStore;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Writes to one sink from queues and threads of its own, so that a hung sink delays no other.
- * Thread-safe.
- */
+/** Writes to one sink from queues and threads of its own, so that a hung sink delays no other. Thread-safe. */
 final class SinkWriter implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SinkWriter.class);
     private static final int QUEUE_CAPACITY = 10_000;

@@ -103,8 +103,12 @@ public final class SearchClient {
         String watermark = "/" + SearchCluster.WATERMARK_INDEX + "/_source/" + SearchCluster.watermarkId(search.index(), shard);
         try {
             return execute(caller, (node, deadline) -> {
-                long synced = client.request(node, "GET", watermark, "", deadline).path("synced_millis").asLong();
+                JsonNode mark = client.request(node, "GET", watermark, "", deadline);
                 JsonNode found = client.request(node, "GET", "/" + search.index() + "/_source/" + member, "", deadline);
+                // The watermark says nothing about an index that has been restored or recreated since.
+                String generation = SearchCluster.parseGeneration(
+                        client.request(node, "GET", SearchCluster.generationPath(search.index()), "", deadline));
+                long synced = mark.path("generation").asText().equals(generation) ? mark.path("synced_millis").asLong() : 0;
                 return new Indexed(new MemberDocument(member, found.path("version").asLong(), found.toString()), synced);
             });
         } catch (DerivedStoreException e) {

@@ -138,7 +138,8 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new DerivedStoreException("topic " + topic + ": " + operation + " was interrupted", e);
-        } catch (MQClientException | RemotingException | MQBrokerException e) {
+        } catch (MQClientException | RemotingException | MQBrokerException | IllegalStateException e) {
+            // The producer reports an unreachable name server as an IllegalStateException.
             Throwable cause = e;
             while (cause.getCause() != null) {
                 cause = cause.getCause();

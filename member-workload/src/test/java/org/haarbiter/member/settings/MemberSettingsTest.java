@@ -65,7 +65,7 @@ class MemberSettingsTest {
                 .hasSize(1_000)
                 .contains(new Shard("000", "member_0"), new Shard("999", "member_0"));
         assertThat(requireNonNull(settings.groups().get("042")).writes()).hasToString("members-042-rw.db.example:3306");
-        assertThat(settings.sinks()).containsExactly(MemberSettings.STREAM);
+        assertThat(settings.sinks()).containsExactly("stream-north", "stream-south");
         assertThat(requireNonNull(settings.stores().search()).clusters()).hasSize(3);
         assertThat(requireNonNull(settings.traffic().callers().get("marketing")).search())
                 .hasToString("marketing.db.example:9200");
@@ -79,6 +79,13 @@ class MemberSettingsTest {
                 """);
         assertThat(settings.groups()).isEmpty();
         assertThat(settings.stores().streams().get(0).topic()).isEqualTo("orders");
+    }
+
+    @Test
+    void rejectsStreamsWithoutShardsAndMissingCa() {
+        assertThatThrownBy(() -> read("streams: {north: {name-servers: [\"127.0.0.1:9876\"], ca-file: none.crt}}\n"))
+                .hasMessageContaining("requires 'groups' or 'series'")
+                .hasMessageContaining("must be a readable file with certificates");
     }
 
     @Test
