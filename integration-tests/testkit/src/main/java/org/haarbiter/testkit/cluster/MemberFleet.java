@@ -22,6 +22,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.member.settings.MemberSettings;
@@ -118,6 +119,7 @@ public final class MemberFleet implements AutoCloseable {
     private final Map<String, ReplicatedGroup<? extends DatabaseServer>> caches = new TreeMap<>();
     private final List<MemberCentre> centres;
     private final Map<String, RocketMq> brokers = new TreeMap<>();
+    private List<? extends DatabaseServer> secondGroup = List.of();
     private List<ElasticsearchCluster> clusters = List.of();
     private @Nullable ElasticsearchCluster market;
 
@@ -200,6 +202,30 @@ public final class MemberFleet implements AutoCloseable {
         cluster.recover(TIMEOUT);
     }
 
+    /**
+     * Waits until each server of a MySQL group is healthy or needs a rebuild, and returns true if all are healthy. Like
+     * systemd, it restarts servers that have exited: an agent kills a server that it cannot fence in time.
+     */
+    boolean awaitRejoined(String group, Consumer<String> progress) {
+        List<? extends DatabaseServer> servers =
+                group.equals(SECOND_GROUP) ? secondGroup : cluster.servers().group().servers();
+        Polling.await("the servers of " + group + " have rejoined", TIMEOUT)
+                .pollInterval(Duration.ofMillis(250))
+                .until(() -> {
+                    for (DatabaseServer server : servers) {
+                        if (!server.isAlive()) {
+                            progress.accept(server.name() + " has exited; restarting it as systemd would");
+                            server.restart();
+                        }
+                    }
+                    GroupView view = cluster.api().group(group);
+                    return view != null
+                            && (ArbiterApi.isRecovered(view, SERVERS)
+                                    || view.members().stream().anyMatch(ArbiterApi::needsRebuild));
+                });
+        return cluster.api().awaitRecoveredOrDiverged(group, SERVERS, TIMEOUT);
+    }
+
     /** Partitions a site from all other hosts. Only in the multi-site layout. */
     void cutSite(String site) throws IOException {
         List<VirtualNetwork.Node> lost = siteHosts(site);
@@ -241,7 +267,6 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     private void start(Consumer<String> progress) throws IOException, SQLException, InterruptedException {
-        List<? extends DatabaseServer> secondGroup = List.of();
         if (stores != Stores.NONE) {
             // Start the slowest component first, before other processes compete with it for CPU time.
             clusters = cluster.servers().startClusters(SEARCH, 3, stores == Stores.ONE_CLUSTER ? 1 : CLUSTERS);

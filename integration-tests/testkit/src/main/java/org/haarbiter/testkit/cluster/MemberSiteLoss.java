@@ -57,6 +57,7 @@ public final class MemberSiteLoss {
         MemberCentre south = fleet.centre("south");
         progress.accept("moving the primary of " + TestCluster.GROUP + " to the south, which will be lost");
         fleet.movePrimaryTo(south.site());
+        awaitSecondGroup(fleet, progress);
         cluster.api().awaitStable();
         awaitEndpoints(cluster, List.of(north, south), progress);
         SqlServer primary = fleet.primary();
@@ -90,16 +91,22 @@ public final class MemberSiteLoss {
         progress.accept("the partition is healed");
         awaitEndpoints(cluster, List.of(north, south), progress);
         fleet.awaitDerivedStores();
-        cluster.api().awaitRecovered(MemberFleet.SECOND_GROUP, MemberFleet.SERVERS, TIMEOUT);
+        awaitSecondGroup(fleet, progress);
         CommandOutput verification = fleet.runCommand("verify", "--wait", "120", "--ledger", ledger, "-o", "json");
         CommandOutput returnedLoad = fleet.runLoad(south, RETURN_SECONDS, ledger + "-south");
-        boolean rebuilt = !cluster.api().awaitRecoveredOrDiverged(TestCluster.GROUP, MemberFleet.SERVERS, TIMEOUT);
+        boolean rebuilt = !fleet.awaitRejoined(TestCluster.GROUP, progress);
         if (rebuilt) {
             progress.accept(primary.name() + " has commits that were never acknowledged; running hactl rebuild");
             cluster.recover(TIMEOUT);
         }
         return new Result(
                 loadOutput, verification, serviceMillis, Math.round(directMillis), remoteReads, rebuilt, returnedLoad);
+    }
+
+    private static void awaitSecondGroup(MemberFleet fleet, Consumer<String> progress) throws IOException {
+        if (!fleet.awaitRejoined(MemberFleet.SECOND_GROUP, progress)) {
+            throw new IOException(MemberFleet.SECOND_GROUP + " has failed over without a fault; is this host overloaded?");
+        }
     }
 
     /** Ignores requests that were due before the fault, which the old primary may have committed. */
