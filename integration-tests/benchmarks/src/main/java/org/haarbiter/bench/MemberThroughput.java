@@ -32,8 +32,8 @@ final class MemberThroughput {
     /** A multiple of the connections, so that each member's requests are sequential. */
     private static final int MEMBERS = 2_048;
 
-    /** The best round counts; the first ones include JIT compilation. */
-    private static final int ROUNDS = 8;
+    /** The best round counts. JIT compilation can dominate the first half. */
+    private static final int ROUNDS = 16;
 
     private static final int CPU_SECONDS_PER_ROUND = 3;
     private static final int MAX_ATTEMPTS = 100;
