@@ -191,11 +191,11 @@ public final class MemberDemo implements Callable<Integer> {
 
     private boolean loseSite(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
         MemberSiteLoss.Result loss = MemberSiteLoss.run(fleet, ledger, Demo::log);
-        LoadGenerator.Summary returned = parse(loss.returnedLoad(), LoadGenerator.Summary.class);
         boolean passed = report(fleet, ledger, "the south", loss.load(), loss.verification());
         Demo.log(String.format(
                 "the north bound again after %,d ms, a bare database client wrote after %,d ms; %,d remote reads",
                 loss.serviceMillis(), loss.directMillis(), loss.remoteReads()));
+        LoadGenerator.Summary returned = parse(loss.returnedLoad(), LoadGenerator.Summary.class);
         Demo.log(String.format(
                 "the south after its return: %,d bindings acknowledged, %,d of %,d reads from its cache",
                 returned.acknowledged(), returned.reads().fromCache(), returned.reads().latency().count()));

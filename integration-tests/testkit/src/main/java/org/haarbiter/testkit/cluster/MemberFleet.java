@@ -204,7 +204,7 @@ public final class MemberFleet implements AutoCloseable {
 
     /**
      * Waits until each server of a MySQL group is healthy or needs a rebuild, and returns true if all are healthy. Like
-     * systemd, it restarts servers that have exited: an agent kills a server that it cannot fence in time.
+     * systemd, it restarts servers that have exited: an agent kills an old primary whose commits wait for an ack.
      */
     boolean awaitRejoined(String group, Consumer<String> progress) {
         List<? extends DatabaseServer> servers =
