@@ -214,7 +214,7 @@ final class ShardExecutor implements AutoCloseable {
                         throw ShardException.lockConflict(name, unknown, String.valueOf(e.getMessage()), cause);
                     }
                     waitsForOutage = waitsForOutage || outageWaiters.tryAcquire();
-                    if (!waitsForOutage || System.nanoTime() >= deadline) {
+                    if (closing || !waitsForOutage || System.nanoTime() >= deadline) {
                         probeIfDown(name, group);
                         throw new ShardException(name, unknown, String.valueOf(e.getMessage()), e.getCause());
                     }

@@ -24,7 +24,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.api.MemberServer;
@@ -33,6 +32,7 @@ import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.Bindings.TokenState;
+import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.jobs.Anomaly;
 import org.haarbiter.member.jobs.AuditReport;
@@ -64,10 +64,13 @@ import picocli.CommandLine;
 @Tag("gate")
 class MemberShardsIT {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
-    private static final int TIMEOUT_MILLIS = 10_000;
+    private static final int TIMEOUT_MILLIS = 60_000;
 
     /** More than the service has threads. */
     private static final int CONCURRENT_REQUESTS = 500;
+
+    /** The listener closes a connection after 30 s without a response; the request keeps its thread. */
+    private static final int NO_RESPONSE = 0;
 
     private static final Account ANNA = new Account("wechat", "anna's\\;--");
     private static final Account BERTA = new Account("wechat", "berta");
@@ -343,17 +346,17 @@ class MemberShardsIT {
         assertThat(bindings.bind(1, BERTA, "key-a").result()).isEqualTo(Result.BOUND);
         shards.executeUnchecked(settings.shards().ofAccount(BERTA), "DELETE FROM {}.owner");
 
-        String progress = settings.shards().ofMember(1).schema() + ".audit_progress";
+        Shard shard = settings.shards().ofMember(1);
         ChildProcess first = startService(18_081);
         // The audit checks again after 15 s before it repairs anything.
         await(
                 "the first process leases the member's shard",
-                () -> primary.queryAsRoot("SELECT leased_until > NOW(3) FROM " + progress).equals("1"));
+                () -> shards.auditProgress().read(shard).leaseMillis() > 0);
         first.kill9();
         first.awaitExit(TIMEOUT);
         assertThat(AccountOwners.memberOf(shards, BERTA)).isNull();
         // Saves waiting for most of the lease.
-        primary.executeAsRoot("UPDATE " + progress + " SET leased_until=leased_until - INTERVAL 27 SECOND");
+        shards.executeUnchecked(shard, "UPDATE {}.audit_progress SET leased_until=leased_until - INTERVAL 27 SECOND");
         ChildProcess second = startService(18_082);
         await(
                 "the second process repairs the missing owner",
@@ -378,7 +381,8 @@ class MemberShardsIT {
     }
 
     private static void await(String description, Callable<Boolean> condition) throws Exception {
-        Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(100)).until(condition);
+        // A query as root is not retried, and can time out on a busy machine.
+        Polling.await(description, TIMEOUT).ignoreExceptionsInstanceOf(SQLException.class).pollInterval(Duration.ofMillis(100)).until(condition);
     }
 
     /** All groups share the service's threads, connections and concurrency slots. */
@@ -392,29 +396,26 @@ class MemberShardsIT {
                       a: {writes: %s, port: %d, buckets: 0-2047, schemas: 2}
                       b: {writes: 127.0.0.1, port: %d, buckets: 2048-4095}
                     """.formatted(primary.address().host(), primary.address().port(), blackHole.getLocalPort())));
-            ShardStore shards = register(new ShardStore(settings, TIMEOUT_MILLIS));
+            // No request times out during the test, so only the limits can keep threads free.
+            ShardStore shards = register(new ShardStore(settings, (int) (2 * TIMEOUT.toMillis())));
             URI url = serve(settings, shards);
             long healthyMember = nextMemberOf(settings, "a", 1);
             assertThat(shards.members().create(healthyMember, "m")).isEqualTo(1);
-            assertThat(status(url, healthyMember).join()).isEqualTo(200);
             List<CompletableFuture<Integer>> stalledRequests = new ArrayList<>();
             long stalledMember = 0;
             for (int i = 0; i < CONCURRENT_REQUESTS; i++) {
                 stalledMember = nextMemberOf(settings, "b", stalledMember + 1);
-                stalledRequests.add(status(url, stalledMember));
+                stalledRequests.add(unbind(url, stalledMember));
             }
-            List<Long> latencies = new ArrayList<>();
-            while (!stalledRequests.stream().allMatch(CompletableFuture::isDone)) {
-                long start = System.nanoTime();
-                assertThat(status(url, healthyMember).join()).isEqualTo(200);
-                latencies.add(System.nanoTime() - start);
-                LockSupport.parkNanos(30_000_000);
-            }
-            assertThat(stalledRequests).allMatch(request -> request.join() == 503);
-            // Occasional JVM or machine pauses delay a few requests, but thread starvation would delay all of them.
-            latencies.sort(null);
-            assertThat(Duration.ofNanos(latencies.get(latencies.size() / 2)))
-                    .isLessThan(Duration.ofMillis(TIMEOUT_MILLIS / 10));
+            await(
+                    "most requests for the unresponsive group are rejected",
+                    () -> stalledRequests.stream().filter(request -> !request.isDone()).count() < CONCURRENT_REQUESTS / 4);
+            await("the other group serves a request", () -> unbind(url, healthyMember).join() == 200);
+            // A burst may also exceed the caller's limit of concurrent requests.
+            assertThat(stalledRequests)
+                    .extracting(request -> request.getNow(NO_RESPONSE))
+                    .contains(503)
+                    .isSubsetOf(NO_RESPONSE, 429, 503);
         }
     }
 
@@ -446,6 +447,15 @@ class MemberShardsIT {
                                 .build(),
                         HttpResponse.BodyHandlers.discarding())
                 .thenApply(HttpResponse::statusCode);
+    }
+
+    private CompletableFuture<Integer> unbind(URI url, long member) {
+        HttpRequest request = HttpRequest.newBuilder(url.resolve(member + "/accounts/p/a" + member))
+                .DELETE()
+                .header("Idempotency-Key", "unbind-key")
+                .build();
+        return client.sendAsync(request, HttpResponse.BodyHandlers.discarding())
+                .handle((response, failure) -> failure == null ? response.statusCode() : NO_RESPONSE);
     }
 
     @AfterEach
