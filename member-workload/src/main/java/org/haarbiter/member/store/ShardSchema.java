@@ -44,7 +44,7 @@ final class ShardSchema {
     static void checkCurrent(Connection connection, Shard shard, String buckets, boolean migrationConfigured) throws SQLException {
         Map<String, String> tables = tableComments(connection, shard);
         long version = checkUpgradable(connection, shard, buckets, tables);
-        // This process would write to the shards behind the legacy database's back.
+        // This process would bypass the migration's change log and fences.
         if (!migrationConfigured && tables.containsKey(MigrationShards.FENCE_TABLE)) {
             throw invalid(shard, "a migration is not complete (the settings must have its 'migration' section)");
         }

@@ -83,7 +83,8 @@ final class MigrationClients implements AutoCloseable {
                 previous = to;
                 LockSupport.parkNanos(startNanos + ROUND_NANOS - System.nanoTime());
             }
-        } catch (RuntimeException e) {
+        } catch (Exception e) {
+            // A wait also propagates checked exceptions, such as the interrupt from close().
             violations.add("client " + client + " has stopped: " + e);
         }
     }

@@ -19,6 +19,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.member.migration.core.MigrationPhase;
 import org.haarbiter.member.migration.core.ScanProgress;
@@ -38,6 +40,10 @@ public final class MigrationScenario {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final Duration COPY_TIMEOUT = Duration.ofHours(2);
     private static final int SECOND_PORT = 18_090;
+    private static final int DEFAULT_COPY_RATE = 5_000;
+
+    /** A strong reference: the JDK holds loggers weakly and would lose the level. */
+    private static final Logger POOL_LOG = Logger.getLogger("com.zaxxer.hikari");
 
     /** The copy is throttled to last at least this long, so that every fault hits it. */
     private static final int MIN_COPY_SECONDS = 20;
@@ -95,7 +101,7 @@ public final class MigrationScenario {
         try (LegacyFixture legacy = new LegacyFixture(workDir, members);
                 MemberFleet fleet = new MemberFleet(workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.NONE, log)) {
             legacy.addUntidyData();
-            fleet.reconfigure(legacy.settings(members / MIN_COPY_SECONDS));
+            fleet.reconfigure(legacy.settings(Math.min(DEFAULT_COPY_RATE, members / MIN_COPY_SECONDS)) + "audit: {rows-per-second: 1000000}\n");
             MigrationScenario scenario = new MigrationScenario(fleet, legacy, members, log);
             scenario.member("schema");
             try (ChildProcess second = fleet.startInstance(SECOND_PORT);
@@ -151,6 +157,8 @@ public final class MigrationScenario {
     }
 
     private void copyWithFaults(MigrationClients clients, ChildProcess second) throws IOException {
+        // The faults also break the connections that watch the copy.
+        POOL_LOG.setLevel(Level.SEVERE);
         try (ShardStore shards = new ShardStore(MemberSettings.read(fleet.settings()), (int) TIMEOUT.toMillis());
                 ChildProcess copy = copyProcess("next");
                 ChildProcess resumed = copyProcess("resume")) {
@@ -180,7 +188,7 @@ public final class MigrationScenario {
             clients.beginStage("no fault");
             resumed.awaitExit(COPY_TIMEOUT);
             if (resumed.exitCode() != 0) {
-                throw new IOException("the copy has failed: " + resumed.logTail());
+                throw new IOException("the copy has failed; see copy.log\n" + resumed.logTail());
             }
         }
     }
@@ -204,7 +212,7 @@ public final class MigrationScenario {
                 .until(
                         () -> {
                             if (!copy.isAlive() && copy.exitCode() != 0) {
-                                throw new IOException("the copy has failed: " + copy.logTail());
+                                throw new IOException("the copy has failed; see copy.log\n" + copy.logTail());
                             }
                             return shards.migrationMetadata().progress(MigrationPhase.COPY).orElse(ScanProgress.start(members));
                         },
