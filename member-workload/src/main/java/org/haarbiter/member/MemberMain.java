@@ -279,7 +279,8 @@ public final class MemberMain implements Runnable {
             try (RocketMqTopics streams = new RocketMqTopics(settings);
                     OutboxRelay relay = new OutboxRelay(settings, shards, bindings, stores, streams.all());
                     MemberServer server = new MemberServer(settings, shards, bindings, stores, relay);
-                    AuditScheduler auditScheduler = new AuditScheduler(settings, shards, auditor, Duration.ofSeconds(auditSeconds))) {
+                    AuditScheduler auditScheduler =
+                            new AuditScheduler(settings, shards, auditor, Duration.ofSeconds(auditSeconds))) {
                 relay.start();
                 if (settings.migration() == null) {
                     auditScheduler.start();
@@ -305,15 +306,18 @@ public final class MemberMain implements Runnable {
 
     @Command(description = "Lists each caller's limits, request rate and rejections on one instance of the service.")
     int traffic(
-            @Option(names = "--url", description = "The instance (default: 'listen' in the settings).")
-                    @Nullable URI url)
+            @Option(names = "--url", description = "The instance (default: 'listen' in the settings).") @Nullable
+                    URI url)
             throws IOException {
         if (url != null
-                && (url.getHost() == null || !"http".equals(url.getScheme()) || url.getPort() < 1 || url.getPort() > 65_535)) {
+                && (url.getHost() == null
+                        || !"http".equals(url.getScheme())
+                        || url.getPort() < 1
+                        || url.getPort() > 65_535)) {
             throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
         }
-        TrafficReport report =
-                TrafficReport.fetch(url == null ? settings().listen() : HostPort.parse(url.getHost() + ":" + url.getPort()));
+        TrafficReport report = TrafficReport.fetch(
+                url == null ? settings().listen() : HostPort.parse(url.getHost() + ":" + url.getPort()));
         print(report, report.toTable());
         return 0;
     }
@@ -388,7 +392,10 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    @Command(description = "Creates or upgrades the shards' tables, and creates any missing stream topic and search indices." + " Safe to run again.")
+    @Command(
+            description =
+                    "Creates or upgrades the shards' tables, and creates any missing stream topic and search indices."
+                            + " Safe to run again.")
     int schema() throws ShardException, DerivedStoreException, IOException, InterruptedException {
         return withLongGrace((settings, shards, bindings, stores) -> {
             List<Shard> allShards = settings.shards().shards();
@@ -423,7 +430,8 @@ public final class MemberMain implements Runnable {
                             names = "--token-file",
                             paramLabel = "FILE",
                             description = "A file with the caller's token, readable only by you (default: no token).")
-                    @Nullable Path tokenFile,
+                    @Nullable
+                    Path tokenFile,
             @Option(names = "--rate", defaultValue = "100", description = "Requests per second (default: 100).")
                     int rate,
             @Option(names = "--reads", defaultValue = "2", description = "Members read for each binding (default: 2).")
@@ -509,7 +517,11 @@ public final class MemberMain implements Runnable {
                     shards,
                     new ConsistencyAudit(settings, shards, bindings, stores),
                     Duration.ofSeconds(waitSeconds));
-            LookupChecker.Result lookups = LookupChecker.check(ledger, entries, settings.reads().maxStalenessMillis(), settings.reads().outageStalenessMillis());
+            LookupChecker.Result lookups = LookupChecker.check(
+                    ledger,
+                    entries,
+                    settings.reads().maxStalenessMillis(),
+                    settings.reads().outageStalenessMillis());
             Verification verification = new Verification(result, lookups);
             print(verification, verification.toString());
             return verification.passed() ? 0 : EXIT_FAILED;
@@ -522,7 +534,9 @@ public final class MemberMain implements Runnable {
         }
     }
 
-    @Command(description = "Lists the outages in a ledger, with their failed and slow requests and the arbiter's switches.")
+    @Command(
+            description =
+                    "Lists the outages in a ledger, with their failed and slow requests and the arbiter's switches.")
     int report(
             @Option(
                             names = "--ledger",
@@ -540,7 +554,8 @@ public final class MemberMain implements Runnable {
                             names = "--audit-log",
                             paramLabel = "FILE",
                             description = "The saved output of 'hactl log -o json' (default: run hactl).")
-                    @Nullable Path auditLog)
+                    @Nullable
+                    Path auditLog)
             throws IOException, InterruptedException {
         requireLedger(ledger);
         if (slowMillis < 1) {
@@ -567,8 +582,7 @@ public final class MemberMain implements Runnable {
     int audit(
             @Option(names = "--repair", description = "Repair findings, treating the members' shards as authoritative.")
                     boolean repair,
-            @Option(names = "--group", paramLabel = "NAME", description = "Audit only this group's shards.")
-                    @Nullable
+            @Option(names = "--group", paramLabel = "NAME", description = "Audit only this group's shards.") @Nullable
                     String group,
             @Option(
                             names = "--wait",

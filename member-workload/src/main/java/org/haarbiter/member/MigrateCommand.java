@@ -30,7 +30,8 @@ import picocli.CommandLine.ParentCommand;
 /** The command line of a migration. */
 @Command(
         name = "migrate",
-        description = "Moves the members from a legacy database to the shards (see docs/how-to/member-service-migration.md).")
+        description =
+                "Moves the members from a legacy database to the shards (see docs/how-to/member-service-migration.md).")
 final class MigrateCommand {
     /** A copy outlasts a failover, or a restart of the legacy database. */
     private static final int GRACE_MILLIS = 60_000;
@@ -48,7 +49,8 @@ final class MigrateCommand {
 
         String withUser() {
             if (text.isBlank() || text.length() > MAX_REASON_LENGTH) {
-                throw new MigrationException("--reason must have 1 to " + MAX_REASON_LENGTH + " characters, got '" + text + "'.");
+                throw new MigrationException(
+                        "--reason must have 1 to " + MAX_REASON_LENGTH + " characters, got '" + text + "'.");
             }
             return text + " (" + System.getProperty("user.name") + ")";
         }
@@ -65,7 +67,9 @@ final class MigrateCommand {
         @Option(names = "--trim", description = "Remove the whitespace around an invalid name.")
         private boolean trim;
 
-        @Option(names = "--keep", description = "Keep the legacy data: accept a similar name, or copy a differing member again.")
+        @Option(
+                names = "--keep",
+                description = "Keep the legacy data: accept a similar name, or copy a differing member again.")
         private boolean keep;
 
         FindingResolver.Resolution resolution(String reason) {
@@ -95,18 +99,25 @@ final class MigrateCommand {
 
     @Command(description = "Shows the phase, the progress, the instances, and the findings that need a decision.")
     void status(
-            @Option(names = "--limit", defaultValue = "" + DEFAULT_LIMIT, description = "The findings to list (default: ${DEFAULT-VALUE}).")
+            @Option(
+                            names = "--limit",
+                            defaultValue = "" + DEFAULT_LIMIT,
+                            description = "The findings to list (default: ${DEFAULT-VALUE}).")
                     int limit)
             throws ShardException, IOException, InterruptedException {
         checkRange("--limit", limit, 0, MAX_LIMIT);
         run(STATUS_GRACE_MILLIS, limit, (context, controller) -> {});
     }
 
-    @Command(description = "Takes one step: dual-write, copy, compare, shift-reads (1, 10, 50, 100 %%), cut-over, complete.")
+    @Command(
+            description =
+                    "Takes one step: dual-write, copy, compare, shift-reads (1, 10, 50, 100 %%), cut-over, complete.")
     void next(
             @Mixin Reason reason,
-            @Option(names = "--percent", description = "Shift this share of the reads instead.") @Nullable Integer percent,
-            @Option(names = "--complete", description = "Confirm the last step, which cannot be undone.") boolean complete)
+            @Option(names = "--percent", description = "Shift this share of the reads instead.") @Nullable
+                    Integer percent,
+            @Option(names = "--complete", description = "Confirm the last step, which cannot be undone.")
+                    boolean complete)
             throws ShardException, IOException, InterruptedException {
         if (percent != null) {
             checkRange("--percent", percent, 1, 100);
@@ -136,8 +147,12 @@ final class MigrateCommand {
 
     @Command(description = "Decides on a finding, and changes the legacy database accordingly.")
     void resolve(
-            @Parameters(arity = "0..1", paramLabel = "FINDING", description = "Its number in 'status'.") @Nullable Long finding,
-            @Option(names = "--all", paramLabel = "KIND", description = "Every finding of a kind: ${COMPLETION-CANDIDATES}.")
+            @Parameters(arity = "0..1", paramLabel = "FINDING", description = "Its number in 'status'.") @Nullable
+                    Long finding,
+            @Option(
+                            names = "--all",
+                            paramLabel = "KIND",
+                            description = "Every finding of a kind: ${COMPLETION-CANDIDATES}.")
                     MigrationFinding.@Nullable Kind kind,
             @ArgGroup(multiplicity = "1") DecisionOptions decision,
             @Mixin Reason reason)
@@ -167,7 +182,8 @@ final class MigrateCommand {
         MemberMain main = Objects.requireNonNull(parent);
         MemberSettings settings = main.settings();
         if (settings.migration() == null || settings.groups().isEmpty()) {
-            throw new MigrationException("The settings must have 'groups' and 'migration'; see the sample member-migration.yaml.");
+            throw new MigrationException(
+                    "The settings must have 'groups' and 'migration'; see the sample member-migration.yaml.");
         }
         try (ShardStore shards = new ShardStore(settings, graceMillis);
                 MigrationContext context = new MigrationContext(settings.migration(), shards, graceMillis)) {
@@ -177,7 +193,9 @@ final class MigrateCommand {
             // JavaScript and jq would round member IDs.
             ObjectMapper json = new ObjectMapper().enable(SerializationFeature.WRITE_ENUMS_USING_TO_STRING);
             JsonNode tree = json.valueToTree(status);
-            tree.findParents("member").forEach(node -> ((ObjectNode) node).put("member", node.get("member").asText()));
+            tree.findParents("member")
+                    .forEach(node ->
+                            ((ObjectNode) node).put("member", node.get("member").asText()));
             main.print(tree, status.text());
         } catch (StaleEpochException e) {
             throw new MigrationException("Stopped, because " + e.getMessage() + ". Check 'member migrate status'.");

@@ -35,7 +35,10 @@ class MemberMetricsPageTest {
         try (Stream<Path> files = Files.walk(SOURCES)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {
                 if (Files.readString(file).contains("import io.prometheus")) {
-                    addMetrics(Class.forName(SOURCES.relativize(file).toString().replace(".java", "").replace('/', '.')));
+                    addMetrics(Class.forName(SOURCES.relativize(file)
+                            .toString()
+                            .replace(".java", "")
+                            .replace('/', '.')));
                 }
             }
         }
@@ -57,9 +60,11 @@ class MemberMetricsPageTest {
 
     @Test
     void pageListsEveryMetric() throws IOException {
-        StringBuilder table = new StringBuilder("| metric | type | labels | description |\n| --- | --- | --- | --- |\n");
+        StringBuilder table =
+                new StringBuilder("| metric | type | labels | description |\n| --- | --- | --- | --- |\n");
         for (MetricsPage.Row row : METRICS.values()) {
-            String labels = row.labels().stream().map(label -> "`" + label + "`").collect(Collectors.joining(", "));
+            String labels =
+                    row.labels().stream().map(label -> "`" + label + "`").collect(Collectors.joining(", "));
             table.append("| `%s` | %s | %s | %s |\n".formatted(row.name(), row.type(), labels, row.help()));
         }
         PAGE.checkTable("## Metrics", table.toString());
@@ -76,7 +81,8 @@ class MemberMetricsPageTest {
             }
             assertThat(findAll("(nginx_\\w+)", expression)).allMatch(name -> nginx.contains("# TYPE " + name + " "));
             assertThat(findAll("(\\w+)[=!~]+\"", expression)).isSubsetOf(labels);
-            findAll("by \\((.*?)\\)", expression).forEach(list -> assertThat(labels).contains(list.split(", ", -1)));
+            findAll("by \\((.*?)\\)", expression)
+                    .forEach(list -> assertThat(labels).contains(list.split(", ", -1)));
         });
     }
 
@@ -94,6 +100,10 @@ class MemberMetricsPageTest {
     }
 
     private static List<String> findAll(String regex, String text) {
-        return Pattern.compile(regex).matcher(text).results().map(match -> match.group(1)).toList();
+        return Pattern.compile(regex)
+                .matcher(text)
+                .results()
+                .map(match -> match.group(1))
+                .toList();
     }
 }

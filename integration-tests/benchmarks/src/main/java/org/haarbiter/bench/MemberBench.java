@@ -86,7 +86,10 @@ public final class MemberBench implements Callable<Integer> {
             defaultValue = "16,1000")
     private List<Integer> shards = List.of();
 
-    @Option(names = "--beside", paramLabel = "CHECKOUT", description = "a built checkout whose throughput is also measured")
+    @Option(
+            names = "--beside",
+            paramLabel = "CHECKOUT",
+            description = "a built checkout whose throughput is also measured")
     private @Nullable Path beside;
 
     @Option(names = "--throughput-only", description = "measure only the requests per second of service CPU time")
@@ -142,7 +145,8 @@ public final class MemberBench implements Callable<Integer> {
 
     private JsonNode runLoad(MemberFleet fleet, String url, int rate, int reads, int seconds, Path ledger)
             throws IOException {
-        CommandOutput output = fleet.runLoad(url, rate, reads, seconds, ledger.toString(), "--lookups", "0", "-o", "json");
+        CommandOutput output =
+                fleet.runLoad(url, rate, reads, seconds, ledger.toString(), "--lookups", "0", "-o", "json");
         if (output.exitCode() != 0) {
             throw new IOException("member load: " + output.combined());
         }

@@ -52,7 +52,8 @@ final class MemberThroughput {
     /** Measures the build behind a {@code member} launcher on new servers. Prints the results and returns them. */
     static Map<String, Object> measure(String launcher) throws IOException, SQLException {
         System.out.println("requests per second of service CPU time, " + launcher + ":");
-        try (UnmanagedMemberStack stack = new UnmanagedMemberStack(WorkDirectories.createTemporary("ha-arbiter-member-cost-"))) {
+        try (UnmanagedMemberStack stack =
+                new UnmanagedMemberStack(WorkDirectories.createTemporary("ha-arbiter-member-cost-"))) {
             HostPort primary = UnmanagedMemberStack.PRIMARY;
             stack.startMysql(primary);
             stack.startRedis(UnmanagedMemberStack.REDIS);
@@ -71,15 +72,23 @@ final class MemberThroughput {
 
     private Map<String, Object> run() throws IOException {
         String[] members = new String[MEMBERS];
-        send(0, MEMBERS, i -> "POST /members", (i, response) ->
-                members[i] = "/members/" + response.replaceFirst("(?s).*\"member\":\"(\\d+).*", "$1"));
-        send(MEMBERS, MEMBERS, i -> "PUT " + members[i % MEMBERS] + "/accounts/login/user-" + i % MEMBERS, (i, response) -> {});
+        send(
+                0,
+                MEMBERS,
+                i -> "POST /members",
+                (i, response) -> members[i] = "/members/" + response.replaceFirst("(?s).*\"member\":\"(\\d+).*", "$1"));
+        send(
+                MEMBERS,
+                MEMBERS,
+                i -> "PUT " + members[i % MEMBERS] + "/accounts/login/user-" + i % MEMBERS,
+                (i, response) -> {});
         measureRounds("lookups_by_account", 4 * MEMBERS, i -> "GET /accounts/login/user-" + i % MEMBERS);
         measureRounds("reads_by_id", 4 * MEMBERS, i -> "GET " + members[i % MEMBERS]);
         measureRounds(
                 "binds_and_unbinds",
                 2 * MEMBERS,
-                i -> (i / MEMBERS % 2 == 0 ? "PUT " : "DELETE ") + members[i % MEMBERS] + "/accounts/shop/user-" + i % MEMBERS);
+                i -> (i / MEMBERS % 2 == 0 ? "PUT " : "DELETE ") + members[i % MEMBERS] + "/accounts/shop/user-"
+                        + i % MEMBERS);
         return results;
     }
 
@@ -93,7 +102,11 @@ final class MemberThroughput {
             double seconds = 0;
             while (seconds < CPU_SECONDS_PER_ROUND) {
                 sent += batch;
-                send(sent, batch, request, (i, response) -> cached.addAndGet(response.contains("Source: cache") ? 1 : 0));
+                send(
+                        sent,
+                        batch,
+                        request,
+                        (i, response) -> cached.addAndGet(response.contains("Source: cache") ? 1 : 0));
                 seconds = ProcessStats.cpuSeconds(servicePid) - before;
             }
             rates.add(Math.round((sent - sentBefore) / seconds));
@@ -105,7 +118,8 @@ final class MemberThroughput {
     }
 
     /** Sends numbered requests. Plain sockets leave more of the machine to the service than the JDK's client does. */
-    private static void send(int first, int count, IntFunction<String> request, BiConsumer<Integer, String> onResponse) {
+    private static void send(
+            int first, int count, IntFunction<String> request, BiConsumer<Integer, String> onResponse) {
         HostPort service = UnmanagedMemberStack.SERVICE;
         List<CompletableFuture<Void>> clients = new ArrayList<>();
         for (int connection = 0; connection < CONNECTIONS; connection++) {
@@ -114,14 +128,16 @@ final class MemberThroughput {
                 try (Socket socket = new Socket(service.host(), service.port())) {
                     socket.setSoTimeout(60_000);
                     for (int i = start; i < first + count; i += CONNECTIONS) {
-                        String text = request.apply(i) + " HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: request-" + i;
+                        String text =
+                                request.apply(i) + " HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: request-" + i;
                         onResponse.accept(i, exchange(socket, text + "\r\n\r\n"));
                     }
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
             };
-            clients.add(CompletableFuture.runAsync(client, task -> DaemonThreads.create("client", task).start()));
+            clients.add(CompletableFuture.runAsync(
+                    client, task -> DaemonThreads.create("client", task).start()));
         }
         clients.forEach(CompletableFuture::join);
     }

@@ -110,7 +110,8 @@ public final class MemberDemo implements Callable<Integer> {
         };
         if (layout != TestClusterSpec.Layout.ONE_MACHINE
                 && VirtualNetwork.unavailableReason().isPresent()) {
-            System.err.println("--fault " + faultName + ": " + VirtualNetwork.unavailableReason().get());
+            System.err.println("--fault " + faultName + ": "
+                    + VirtualNetwork.unavailableReason().get());
             return 1;
         }
         MemberFleet.Stores stores = switch (fault) {
@@ -198,7 +199,9 @@ public final class MemberDemo implements Callable<Integer> {
         LoadGenerator.Summary returned = parse(loss.returnedLoad(), LoadGenerator.Summary.class);
         Demo.log(String.format(
                 "the south after its return: %,d bindings acknowledged, %,d of %,d reads from its cache",
-                returned.acknowledged(), returned.reads().fromCache(), returned.reads().latency().count()));
+                returned.acknowledged(),
+                returned.reads().fromCache(),
+                returned.reads().latency().count()));
         results.put("first_binding_ms", loss.serviceMillis());
         results.put("first_direct_write_ms", loss.directMillis());
         results.put("remote_reads", loss.remoteReads());
@@ -209,7 +212,8 @@ public final class MemberDemo implements Callable<Integer> {
     private boolean failServer(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
         // Look up the master broker first: under load, the lookup would take as long as the load itself.
         ChildProcess broker = fault == Target.BROKER ? fleet.brokers().awaitMaster() : null;
-        CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(() -> fleet.runLoad(fleet.url(), MemberFleet.RATE, 2, SECONDS, ledger, "-o", "json"));
+        CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(
+                () -> fleet.runLoad(fleet.url(), MemberFleet.RATE, 2, SECONDS, ledger, "-o", "json"));
         String victim;
         CommandOutput loadOutput;
         if (fault == Target.ELASTICSEARCH) {
@@ -276,11 +280,9 @@ public final class MemberDemo implements Callable<Integer> {
                 + (hostPrefix.isEmpty() ? "" : " in a browser started from the shell below")
                 + ", or try, in another terminal:");
         if (!hostPrefix.isEmpty()) {
-            System.out.println(
-                    "      " + hostPrefix + " bash   # where the service and the masters can be reached");
+            System.out.println("      " + hostPrefix + " bash   # where the service and the masters can be reached");
         }
-        System.out.println(
-                "      export HA_MASTERS=" + fleet.cluster().api().addresses());
+        System.out.println("      export HA_MASTERS=" + fleet.cluster().api().addresses());
         System.out.println("      scripts/hactl status");
         System.out.println("      scripts/member load --url " + fleet.url() + " --ledger ledger");
         System.out.println("      scripts/member --config " + fleet.settings() + " verify --ledger ledger");

@@ -31,7 +31,9 @@ public final class MigrationDemo implements Callable<Integer> {
 
     /** Exits with 0 if both databases match every response that the clients received. */
     public static void main(String[] arguments) {
-        System.exit(new CommandLine(new MigrationDemo()).setOverwrittenOptionsAllowed(true).execute(arguments));
+        System.exit(new CommandLine(new MigrationDemo())
+                .setOverwrittenOptionsAllowed(true)
+                .execute(arguments));
     }
 
     @Override
@@ -49,15 +51,23 @@ public final class MigrationDemo implements Callable<Integer> {
             return Demo.finish(Demo.reportFailure(e), workDir);
         }
         report.violations().forEach(violation -> Demo.log("violation: " + violation));
-        Demo.log(String.format("the copy took %,d s, the comparison %,d s", report.copySeconds(), report.compareSeconds()));
+        Demo.log(String.format(
+                "the copy took %,d s, the comparison %,d s", report.copySeconds(), report.compareSeconds()));
         Demo.log("the longest time without a binding:");
         report.gapsMs().forEach((stage, millis) -> System.out.printf("      %-22s%,7d ms%n", stage, millis));
         Demo.log(String.format(
                 "%,d members migrated: %,d bindings acknowledged, %,d lost, %,d unexpected, %,d with two members; %,d violations",
-                members, report.acked(), report.lost(), report.unexpected(), report.twoMembers(), report.violations().size()));
+                members,
+                report.acked(),
+                report.lost(),
+                report.unexpected(),
+                report.twoMembers(),
+                report.violations().size()));
         int exitCode = Demo.finish(report.passed() ? 0 : 1, workDir);
         if (json) {
-            System.out.println(new ObjectMapper().setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE).writeValueAsString(report));
+            System.out.println(new ObjectMapper()
+                    .setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
+                    .writeValueAsString(report));
         }
         return exitCode;
     }

@@ -40,12 +40,28 @@ public final class PostgresServer implements AutoCloseable {
         }
         String data = "-D" + directory.resolve("data");
         Shell.run(
-                command("initdb", data, "-U", SUPERUSER, "--pwfile=" + passwordFile, "--auth=md5", "--no-sync", "--locale=C.UTF-8"),
+                command(
+                        "initdb",
+                        data,
+                        "-U",
+                        SUPERUSER,
+                        "--pwfile=" + passwordFile,
+                        "--auth=md5",
+                        "--no-sync",
+                        "--locale=C.UTF-8"),
                 "");
         this.process = new ChildProcess(
                 "postgres",
                 Host.local(),
-                command("postgres", data, "-h" + address.host(), "-p" + address.port(), "-k", "", "-cjit=off", "-cmax_wal_size=256MB"),
+                command(
+                        "postgres",
+                        data,
+                        "-h" + address.host(),
+                        "-p" + address.port(),
+                        "-k",
+                        "",
+                        "-cjit=off",
+                        "-cmax_wal_size=256MB"),
                 log);
         start();
     }

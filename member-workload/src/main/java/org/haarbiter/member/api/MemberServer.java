@@ -107,12 +107,7 @@ public final class MemberServer implements AutoCloseable {
             Set.of("GET metrics/1", "GET livez/1", "GET readyz/1", "GET traffic/1", "GET openapi.json/1");
 
     static final Set<String> ROUTES = Set.of(
-            "POST members/1",
-            "GET members/1",
-            "GET members/2",
-            "GET accounts/3",
-            "PUT members/5",
-            "DELETE members/5");
+            "POST members/1", "GET members/1", "GET members/2", "GET accounts/3", "PUT members/5", "DELETE members/5");
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{8,100}");
     private static final Pattern MILLIS = Pattern.compile("\\d{1,8}");
     private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&limit=(\\d{1,3}))?");
@@ -174,7 +169,8 @@ public final class MemberServer implements AutoCloseable {
                 : new SearchClient(settings, settings.stores().search());
         this.reads = new ReadChain(settings, shards, stores, search, relay::onCacheMiss);
         MemberWriter direct = new ShardWriter(shards.members(), bindings);
-        this.migration = settings.migration() == null ? null : new MigrationRouter(settings, shards, direct, relay::onChanged);
+        this.migration =
+                settings.migration() == null ? null : new MigrationRouter(settings, shards, direct, relay::onChanged);
         this.writer = migration == null ? direct : migration;
         this.reader = migration == null ? reads : migration.reader(reads);
         this.hosts = new HashSet<>(settings.hostNames());
@@ -257,7 +253,8 @@ public final class MemberServer implements AutoCloseable {
         } catch (RejectedException e) {
             response = jsonResponse(e.status, Map.of("error", String.valueOf(e.getMessage())));
         } catch (ShardException e) {
-            String problem = e.isLockConflict() ? "the member or account is busy" : "group " + e.group() + " is unavailable";
+            String problem =
+                    e.isLockConflict() ? "the member or account is busy" : "group " + e.group() + " is unavailable";
             logFailure("group " + e.group(), request, e);
             response = e.outcomeUnknown()
                     ? jsonResponse(504, Map.of("error", "the outcome is unknown: retry with the same Idempotency-Key"))
@@ -324,17 +321,16 @@ public final class MemberServer implements AutoCloseable {
     private Reply status(String page) {
         String problem = stopping ? "the service is shutting down" : readiness.problem();
         READY.set(problem == null ? 1 : 0);
-        Reply reply =
-                switch (page) {
-                    case "metrics" ->
-                        new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry));
-                    case "openapi.json" -> new Reply(200, JSON, openApi);
-                    case "traffic" -> jsonResponse(200, Map.of("callers", limits.report()));
-                    default ->
-                        problem == null || page.equals("livez")
-                                ? jsonResponse(200, Map.of("status", "ok"))
-                                : jsonResponse(503, Map.of("error", problem));
-                };
+        Reply reply = switch (page) {
+            case "metrics" ->
+                new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry));
+            case "openapi.json" -> new Reply(200, JSON, openApi);
+            case "traffic" -> jsonResponse(200, Map.of("callers", limits.report()));
+            default ->
+                problem == null || page.equals("livez")
+                        ? jsonResponse(200, Map.of("status", "ok"))
+                        : jsonResponse(503, Map.of("error", problem));
+        };
         return reply.with(SOURCE, "service");
     }
 
@@ -352,7 +348,12 @@ public final class MemberServer implements AutoCloseable {
         RateLimits.Rejection rejection = limits.tryAcquire(caller, subjects(path, route));
         if (rejection != null) {
             return jsonResponse(
-                    429, Map.of("error", rejection.message(), "rule", rejection.rule().label()));
+                    429,
+                    Map.of(
+                            "error",
+                            rejection.message(),
+                            "rule",
+                            rejection.rule().label()));
         }
         // Count first, so that drain() either waits for this request or has it rejected.
         inProgress.incrementAndGet();
@@ -550,7 +551,8 @@ public final class MemberServer implements AutoCloseable {
     }
 
     private static Reply readResponse(String body, ReadResult result) {
-        Reply reply = ok(body, result.source().label()).with("Staleness-Millis", Long.toString(result.stalenessMillis()));
+        Reply reply =
+                ok(body, result.source().label()).with("Staleness-Millis", Long.toString(result.stalenessMillis()));
         return result.degraded() ? reply.with("Degraded", "true") : reply;
     }
 
@@ -589,7 +591,8 @@ public final class MemberServer implements AutoCloseable {
                 throw new RejectedException(
                         409, "member " + member + " already has an account on " + account.platform());
             case VOID ->
-                throw new RejectedException(409, "the request was interrupted and cancelled (retry with a new Idempotency-Key)");
+                throw new RejectedException(
+                        409, "the request was interrupted and cancelled (retry with a new Idempotency-Key)");
             case KEY_REUSED ->
                 throw new RejectedException(
                         422, "this Idempotency-Key was used for a different request (must be new for each request)");

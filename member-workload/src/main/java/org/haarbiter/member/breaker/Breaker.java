@@ -95,7 +95,11 @@ public final class Breaker {
         breaker.getEventPublisher().onStateTransition(event -> {
             open.set(isOpen() ? 1 : 0);
             if (event.getStateTransition().getFromState() == CircuitBreaker.State.CLOSED) {
-                LOG.warn("the circuit breaker of {} {} opened: calls fail or take over {} ms", label, name, kind.slowMillis);
+                LOG.warn(
+                        "the circuit breaker of {} {} opened: calls fail or take over {} ms",
+                        label,
+                        name,
+                        kind.slowMillis);
             } else if (event.getStateTransition().getToState() == CircuitBreaker.State.CLOSED) {
                 LOG.info("the circuit breaker of {} {} closed", label, name);
             }

@@ -22,7 +22,8 @@ public final class DerivedStores implements AutoCloseable {
     public DerivedStores(MemberSettings settings) {
         settings.stores()
                 .caches()
-                .forEach((site, cache) -> caches.put(MemberSettings.cacheName(site), new RedisCache(cache, settings.shards())));
+                .forEach((site, cache) ->
+                        caches.put(MemberSettings.cacheName(site), new RedisCache(cache, settings.shards())));
         byName.putAll(caches);
         MemberSettings.Search search = settings.stores().search();
         if (search != null) {

@@ -197,10 +197,14 @@ public final class RedisCache implements WatermarkStore {
 
     /** Combines {@link #candidates} and {@link #get}; null on a miss. */
     public @Nullable Cached getCandidate(Account account) throws DerivedStoreException {
-        String[] fields = read(redis -> redis.eval(LOOKUP_SCRIPT, 1, "account:" + account)).toString().split(" ", 4);
+        String[] fields = read(redis -> redis.eval(LOOKUP_SCRIPT, 1, "account:" + account))
+                .toString()
+                .split(" ", 4);
         return fields.length == 1
                 ? null
-                : new Cached(new MemberDocument(fields[0], Long.parseLong(fields[1]), fields[3]), stalenessMillis(Long.parseLong(fields[2])));
+                : new Cached(
+                        new MemberDocument(fields[0], Long.parseLong(fields[1]), fields[3]),
+                        stalenessMillis(Long.parseLong(fields[2])));
     }
 
     private static @Nullable MemberDocument toDocument(String member, List<String> fields) {
@@ -228,7 +232,8 @@ public final class RedisCache implements WatermarkStore {
         write(REPLAY_SCRIPT, members, id -> "");
     }
 
-    private void write(String script, Collection<MemberDocument> members, Function<String, String> watermarkKey) throws DerivedStoreException {
+    private void write(String script, Collection<MemberDocument> members, Function<String, String> watermarkKey)
+            throws DerivedStoreException {
         Object unused = execute(redis -> {
             try (Pipeline pipeline = redis.pipelined()) {
                 List<Response<Object>> responses = new ArrayList<>();
@@ -236,7 +241,11 @@ public final class RedisCache implements WatermarkStore {
                     responses.add(pipeline.eval(
                             script,
                             List.of(key(document.id())),
-                            List.of(Long.toString(document.version()), document.body(), TTL_MILLIS, watermarkKey.apply(document.id()))));
+                            List.of(
+                                    Long.toString(document.version()),
+                                    document.body(),
+                                    TTL_MILLIS,
+                                    watermarkKey.apply(document.id()))));
                 }
                 pipeline.sync();
                 // Throws if any write was rejected.
@@ -374,7 +383,8 @@ public final class RedisCache implements WatermarkStore {
             arguments.add(version.toString());
         });
         return execute(redis -> Optional.ofNullable(redis.eval(ADVANCE_SCRIPT, keys, arguments)))
-                .map(now -> new Watermark(generation, cursor, synced, Long.parseLong(now.toString()), from.readMillis()))
+                .map(now ->
+                        new Watermark(generation, cursor, synced, Long.parseLong(now.toString()), from.readMillis()))
                 .orElse(null);
     }
 

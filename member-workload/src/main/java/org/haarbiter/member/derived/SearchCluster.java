@@ -337,7 +337,8 @@ public final class SearchCluster implements WatermarkStore {
         String id = watermarkId(index, shard);
         JsonNode stored;
         try {
-            stored = multiGet(WATERMARK_INDEX, List.of(id), "", doc -> doc.path("_source")).get(id);
+            stored = multiGet(WATERMARK_INDEX, List.of(id), "", doc -> doc.path("_source"))
+                    .get(id);
         } catch (DerivedStoreException e) {
             // The index may have been deleted. The caller retries.
             ensureIndex(WATERMARK_INDEX, WATERMARK_INDEX_BODY);
@@ -368,7 +369,9 @@ public final class SearchCluster implements WatermarkStore {
                 .put("synced_millis", synced)
                 .put("written_millis", now);
         JsonNode unused = request(
-                "PUT", "/" + WATERMARK_INDEX + "/_doc/" + watermarkId(index, shard) + "?timeout=2s", document.toString());
+                "PUT",
+                "/" + WATERMARK_INDEX + "/_doc/" + watermarkId(index, shard) + "?timeout=2s",
+                document.toString());
         return new Watermark(from.generation(), cursor, synced, now, from.readMillis());
     }
 

@@ -140,7 +140,8 @@ final class AuditWorker implements AutoCloseable {
                     batch.stale.size());
         }
         for (Anomaly item : batch.anomalies) {
-            shards.audit().recordFinding(shard, item.kind().label(), item.account(), item.member(), false, item.message());
+            shards.audit()
+                    .recordFinding(shard, item.kind().label(), item.account(), item.member(), false, item.message());
         }
         if (batch.cursor.isDone()) {
             shards.audit().purge(shard);
@@ -151,7 +152,8 @@ final class AuditWorker implements AutoCloseable {
         long now = System.nanoTime();
         OVERDUE.set(sum(status -> now - status.finishedNanos() > 2 * interval.toNanos() ? 1 : 0));
         SKIPPED.set(sum(ShardStatus::skippedRows));
-        KINDS.forEach(kind -> FINDINGS.labels(kind).set(sum(status -> status.findings().getOrDefault(kind, 0L))));
+        KINDS.forEach(kind ->
+                FINDINGS.labels(kind).set(sum(status -> status.findings().getOrDefault(kind, 0L))));
     }
 
     private double sum(ToLongFunction<ShardStatus> value) {

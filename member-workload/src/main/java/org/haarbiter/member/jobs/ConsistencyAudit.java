@@ -68,7 +68,11 @@ public final class ConsistencyAudit {
      *
      * @param owner the member that the account's shard records; null for none
      */
-    public record Finding(Kind kind, Account account, long member, @Nullable Long owner) {
+    public record Finding(
+            Kind kind,
+            Account account,
+            long member,
+            @Nullable Long owner) {
         @Override
         public String toString() {
             return kind.label() + " " + account + ", member " + member
@@ -304,9 +308,12 @@ public final class ConsistencyAudit {
         page.stream().collect(Collectors.groupingBy(otherShard)).forEach((shard, rows) -> {
             for (int i = 0; i < rows.size(); i += PAGE_SIZE) {
                 List<BindingRow> part = rows.subList(i, Math.min(rows.size(), i + PAGE_SIZE));
-                batch.attempt("group " + shard.group(), part.size(), () -> lookup.check(shard, part).stream()
-                        .filter(Objects::nonNull)
-                        .forEach(batch.findings::add));
+                batch.attempt(
+                        "group " + shard.group(),
+                        part.size(),
+                        () -> lookup.check(shard, part).stream()
+                                .filter(Objects::nonNull)
+                                .forEach(batch.findings::add));
             }
         });
     }

@@ -63,7 +63,8 @@ public final class ConsumerService implements AutoCloseable {
         if (settings.groups().isEmpty()) {
             backfill = Backfill.none(fromBeginning);
         } else if (store instanceof SearchCluster cluster) {
-            StoreReconciler reconciler = new StoreReconciler(name, cluster, shards, settings.shards().shards());
+            StoreReconciler reconciler =
+                    new StoreReconciler(name, cluster, shards, settings.shards().shards());
             reconciler.start();
             closers.add(reconciler::close);
             backfill = new SearchBackfill(cluster, reconciler);

@@ -39,8 +39,10 @@ final class OutboxMetrics {
                     .flatMap(List::stream)
                     .filter(backlog -> backlog.sink().equals(sink))
                     .toList();
-            ENTRIES.labels(sink).set((double) backlogs.stream().mapToLong(Backlog::entries).sum());
-            OLDEST_AGE.labels(sink).set((double) backlogs.stream().mapToLong(Backlog::ageSeconds).reduce(0, Math::max));
+            ENTRIES.labels(sink)
+                    .set((double) backlogs.stream().mapToLong(Backlog::entries).sum());
+            OLDEST_AGE.labels(sink).set((double)
+                    backlogs.stream().mapToLong(Backlog::ageSeconds).reduce(0, Math::max));
         }
     }
 }

@@ -109,7 +109,8 @@ public final class OutboxRelay implements AutoCloseable {
             // With a stream, the consumer updates and reconciles the search clusters.
             if (streams.isEmpty() || !store.needsAllMembers()) {
                 immediateSinks.add(writer);
-                reconcilers.add(new StoreReconciler(name, store, shards, settings.shards().shards()));
+                reconcilers.add(new StoreReconciler(
+                        name, store, shards, settings.shards().shards()));
             }
         });
     }
@@ -124,11 +125,13 @@ public final class OutboxRelay implements AutoCloseable {
                     "change-publisher",
                     () -> publish(
                             changedMembers,
-                            (documents, readNanos) -> immediateSinks.forEach(sink -> sink.offer(documents, readNanos)))));
+                            (documents, readNanos) ->
+                                    immediateSinks.forEach(sink -> sink.offer(documents, readNanos)))));
         }
         if (!stores.caches().isEmpty()) {
             publishers.add(DaemonThreads.create(
-                    "cache-filler", () -> publish(missedMembers, (documents, readNanos) -> stores.fillLocal(documents))));
+                    "cache-filler",
+                    () -> publish(missedMembers, (documents, readNanos) -> stores.fillLocal(documents))));
         }
         publishers.forEach(Thread::start);
         var unused = sweeper.scheduleWithFixedDelay(

@@ -124,8 +124,8 @@ final class SinkWriter implements AutoCloseable {
         if (members.isEmpty()) {
             return;
         }
-        Map<String, Long> sinkVersions =
-                sink.versions(members.stream().map(row -> Long.toString(row.member())).toList());
+        Map<String, Long> sinkVersions = sink.versions(
+                members.stream().map(row -> Long.toString(row.member())).toList());
         List<Long> outdated = new ArrayList<>();
         for (MemberVersion row : members) {
             Long version = sinkVersions.get(Long.toString(row.member()));
@@ -134,7 +134,9 @@ final class SinkWriter implements AutoCloseable {
             }
         }
         if (!outdated.isEmpty()) {
-            sink.put(shards.members().getAll(outdated).stream().map(MemberDocument::of).toList());
+            sink.put(shards.members().getAll(outdated).stream()
+                    .map(MemberDocument::of)
+                    .toList());
         }
     }
 

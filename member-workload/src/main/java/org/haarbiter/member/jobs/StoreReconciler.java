@@ -92,12 +92,15 @@ public final class StoreReconciler implements AutoCloseable {
 
     private double pendingShards() {
         return (double) allShards.size()
-                - watermarks.values().stream().filter(mark -> mark.syncedMillis() > 0).count();
+                - watermarks.values().stream()
+                        .filter(mark -> mark.syncedMillis() > 0)
+                        .count();
     }
 
     private double stalenessSeconds() {
         long now = System.currentTimeMillis();
-        long oldest = watermarks.values().stream().mapToLong(Watermark::syncedMillis).reduce(now, Math::min);
+        long oldest =
+                watermarks.values().stream().mapToLong(Watermark::syncedMillis).reduce(now, Math::min);
         return pendingShards() > 0 ? Double.POSITIVE_INFINITY : (now - oldest) / 1e3;
     }
 

@@ -243,7 +243,13 @@ public final class LoadGenerator {
      * @param readsPerBinding the members read for each binding
      * @param lookupsPerBinding the accounts looked up for each binding
      */
-    public LoadGenerator(URI service, @Nullable String bearerToken, int rate, int readsPerBinding, int lookupsPerBinding, Duration duration) {
+    public LoadGenerator(
+            URI service,
+            @Nullable String bearerToken,
+            int rate,
+            int readsPerBinding,
+            int lookupsPerBinding,
+            Duration duration) {
         this.bearerToken = bearerToken;
         this.service = service.toString().replaceFirst("/*$", "/");
         this.rate = rate;

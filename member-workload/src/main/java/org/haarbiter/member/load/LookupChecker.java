@@ -90,7 +90,9 @@ public final class LookupChecker {
      * @param maxStalenessMillis the highest staleness that a response may declare
      * @param outageStalenessMillis the same for a response that is marked as degraded
      */
-    public static Result check(Path ledger, List<LedgerEntry> entries, long maxStalenessMillis, long outageStalenessMillis) throws IOException {
+    public static Result check(
+            Path ledger, List<LedgerEntry> entries, long maxStalenessMillis, long outageStalenessMillis)
+            throws IOException {
         LookupChecker checker = new LookupChecker(entries, maxStalenessMillis, outageStalenessMillis);
         Ledger.scan(ledger, entry -> {}, checker::add);
         return checker.result();
@@ -124,8 +126,7 @@ public final class LookupChecker {
         } else if (returned != null && returned.unbindAcked() < from) {
             tooStale++;
             describe(lookup, "it was unbound " + (lookup.dueMillis() - returned.unbindAcked()) + " ms earlier");
-        } else if (all.stream()
-                .anyMatch(item -> item.member() != lookup.member() && item.covers(from, to))) {
+        } else if (all.stream().anyMatch(item -> item.member() != lookup.member() && item.covers(from, to))) {
             tooStale++;
             describe(lookup, "the account was bound" + (found ? " to another member" : "") + " all that time");
         }

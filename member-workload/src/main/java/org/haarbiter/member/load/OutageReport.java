@@ -75,7 +75,8 @@ public record OutageReport(
     private static List<RequestCount> count(List<Exchange> exchanges) {
         Map<Exchange, List<Exchange>> rows =
                 new TreeMap<>(Comparator.comparing(Exchange::request).thenComparing(Exchange::status));
-        exchanges.forEach(item -> rows.computeIfAbsent(item, key -> new ArrayList<>()).add(item));
+        exchanges.forEach(
+                item -> rows.computeIfAbsent(item, key -> new ArrayList<>()).add(item));
         List<RequestCount> counts = new ArrayList<>();
         rows.forEach((first, row) -> counts.add(new RequestCount(
                 first.request().name().toLowerCase(Locale.ROOT).replace('_', '-'),

@@ -44,7 +44,8 @@ public final class FindingResolver {
         this.context = context;
         this.state = context.metadata.state();
         if (!state.phase().legacyDecides() || state.phase().isHold()) {
-            throw new MigrationException("Findings must be resolved before the cut-over, got phase " + state.phase() + ".");
+            throw new MigrationException(
+                    "Findings must be resolved before the cut-over, got phase " + state.phase() + ".");
         }
     }
 
@@ -67,7 +68,8 @@ public final class FindingResolver {
         List<OpenFinding> page = context.metadata.openFindings(0, PAGE_SIZE);
         while (!page.isEmpty()) {
             for (OpenFinding open : page) {
-                boolean applies = resolution.action() != Action.TRIM || isTrimmable(open.finding().account());
+                boolean applies = resolution.action() != Action.TRIM
+                        || isTrimmable(open.finding().account());
                 if (open.finding().kind() == kind && applies) {
                     apply(open, resolution);
                 }
@@ -86,19 +88,22 @@ public final class FindingResolver {
                     + (keep ? "--drop, --rename or --trim." : "--keep."));
         }
         if (action == Action.TRIM && !isTrimmable(finding.account())) {
-            throw new MigrationException("Trimming does not resolve finding " + open.id() + ". Use --drop or --rename.");
+            throw new MigrationException(
+                    "Trimming does not resolve finding " + open.id() + ". Use --drop or --rename.");
         }
         boolean accepted = keep && finding.kind() == Kind.SIMILAR_NAME;
         // A user may have resolved it meanwhile. Dropping a shared account from its last member would then lose it.
         if (persists(finding)) {
             Account added = action == Action.TRIM ? trim(finding.account()) : resolution.renamed();
             context.metadata.recordDecision(
-                    open.id(), SettingsSection.kebab(action) + (added == null ? "" : " to " + added) + ": " + resolution.reason());
+                    open.id(),
+                    SettingsSection.kebab(action) + (added == null ? "" : " to " + added) + ": " + resolution.reason());
             if (!accepted) {
                 long shardVersion = context.shards.read(List.of(finding.member())).stream()
                         .mapToLong(MemberProfile::version)
                         .sum();
-                context.legacy.correct(state.epoch(), finding.member(), keep ? null : finding.account(), added, shardVersion);
+                context.legacy.correct(
+                        state.epoch(), finding.member(), keep ? null : finding.account(), added, shardVersion);
             }
         }
         if (accepted || !persists(finding)) {
@@ -133,7 +138,10 @@ public final class FindingResolver {
     private boolean persists(MigrationFinding finding) throws ShardException {
         List<MigrationFinding> current = switch (finding.kind()) {
             case INVALID_NAME, SAME_PLATFORM ->
-                context.legacy.member(finding.member()).map(LegacyMember::findings).orElse(List.of());
+                context.legacy
+                        .member(finding.member())
+                        .map(LegacyMember::findings)
+                        .orElse(List.of());
             case SHARED_ACCOUNT, SIMILAR_NAME ->
                 context.legacy.conflicts(new LegacyDatabase.Holder(finding.member(), finding.account()));
             case DIFFERENCE -> new MemberComparator(context).confirmDifferences(state, List.of(finding.member()));

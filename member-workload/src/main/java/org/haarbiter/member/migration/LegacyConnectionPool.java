@@ -94,7 +94,8 @@ final class LegacyConnectionPool implements AutoCloseable {
                 connection.commit();
                 return result;
             } catch (SQLException e) {
-                boolean permanent = rejectsData(e) || String.valueOf(e.getSQLState()).startsWith("42");
+                boolean permanent =
+                        rejectsData(e) || String.valueOf(e.getSQLState()).startsWith("42");
                 if (permanent || System.nanoTime() - deadline >= 0) {
                     Throwable reason = Objects.requireNonNullElse(e.getCause(), e);
                     String message = reason.toString().split("\\R", 2)[0];
@@ -107,7 +108,8 @@ final class LegacyConnectionPool implements AutoCloseable {
 
     /** Whether this is a data exception or a constraint violation: SQLSTATE class 22 or 23. */
     static boolean rejectsData(@Nullable Throwable failure) {
-        return failure instanceof SQLException e && String.valueOf(e.getSQLState()).matches("2[23].*");
+        return failure instanceof SQLException e
+                && String.valueOf(e.getSQLState()).matches("2[23].*");
     }
 
     /** The statements of one transaction. */

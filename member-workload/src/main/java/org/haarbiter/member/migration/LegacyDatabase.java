@@ -95,7 +95,8 @@ final class LegacyDatabase implements MigrationDatabase {
                     (first, second) -> new LegacyMember(
                             first.id(),
                             first.version(),
-                            Stream.concat(first.accounts().stream(), second.accounts().stream()).toList()));
+                            Stream.concat(first.accounts().stream(), second.accounts().stream())
+                                    .toList()));
         }
         return List.copyOf(members.values());
     }
@@ -106,7 +107,8 @@ final class LegacyDatabase implements MigrationDatabase {
     }
 
     private static Account readAccount(ResultSet row, int column) throws SQLException {
-        return new Account(Objects.toString(row.getString(column), ""), Objects.toString(row.getString(column + 1), ""));
+        return new Account(
+                Objects.toString(row.getString(column), ""), Objects.toString(row.getString(column + 1), ""));
     }
 
     private static Holder readHolder(ResultSet row) throws SQLException {
@@ -254,8 +256,9 @@ final class LegacyDatabase implements MigrationDatabase {
         Map<Long, LegacyMember> targets = new TreeMap<>();
         members.forEach(item -> targets.put(item.id(), new LegacyMember(item.id(), item.version(), item.accounts())));
         List<LoggedRequest> stored = new ArrayList<>();
-        for (List<LoggedRequest> ofMember :
-                requests.stream().collect(Collectors.groupingBy(LoggedRequest::member)).values()) {
+        for (List<LoggedRequest> ofMember : requests.stream()
+                .collect(Collectors.groupingBy(LoggedRequest::member))
+                .values()) {
             long id = ofMember.get(0).member();
             LegacyMember target = targets.get(id);
             try {
@@ -324,7 +327,10 @@ final class LegacyDatabase implements MigrationDatabase {
     }
 
     private static void lockAccount(Session sql, long epoch, Account account) throws SQLException {
-        lock(sql, epoch, Math.floorMod(account.toString().toLowerCase(Locale.ROOT).hashCode(), LOCK_SLOTS));
+        lock(
+                sql,
+                epoch,
+                Math.floorMod(account.toString().toLowerCase(Locale.ROOT).hashCode(), LOCK_SLOTS));
     }
 
     private static void lockMember(Session sql, long epoch, long member) throws SQLException {
@@ -349,7 +355,8 @@ final class LegacyDatabase implements MigrationDatabase {
     /** Whether the fence is above this epoch. If it is not, the authority is the same as in that epoch. */
     boolean isFenced(long epoch) throws ShardException {
         String query = "SELECT fence FROM migration_lock WHERE slot = ? AND fence <= ?";
-        return pool.execute(sql -> sql.query(sql.prepare(query, LOCK_SLOTS, epoch), row -> row.getLong(1))).isEmpty();
+        return pool.execute(sql -> sql.query(sql.prepare(query, LOCK_SLOTS, epoch), row -> row.getLong(1)))
+                .isEmpty();
     }
 
     private static Optional<LoggedRequest> storedRequest(Session sql, long member, String key) throws SQLException {
@@ -387,7 +394,8 @@ final class LegacyDatabase implements MigrationDatabase {
 
     long countPending() throws ShardException {
         String count = "SELECT COUNT(*) FROM migration_request WHERE pending = 1";
-        return pool.execute(sql -> sql.query(sql.prepare(count), row -> row.getLong(1))).get(0);
+        return pool.execute(sql -> sql.query(sql.prepare(count), row -> row.getLong(1)))
+                .get(0);
     }
 
     @Override

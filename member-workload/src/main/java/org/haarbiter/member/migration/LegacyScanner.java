@@ -60,11 +60,12 @@ final class LegacyScanner {
         List<LegacyMember> page = context.legacy.page(from.lastMember(), Math.min(PAGE_SIZE, rate));
         long readNanos = System.nanoTime() - startNanos;
         if (!page.isEmpty() && page.get(0).id() <= from.lastMember()) {
-            throw new MigrationException(
-                    "select-page must return IDs above " + from.lastMember() + ", got " + page.get(0).id() + ".");
+            throw new MigrationException("select-page must return IDs above " + from.lastMember() + ", got "
+                    + page.get(0).id() + ".");
         }
         long last = page.isEmpty() ? Long.MAX_VALUE : page.get(page.size() - 1).id();
-        context.metadata.addFindings(page.stream().flatMap(member -> member.findings().stream()).toList());
+        context.metadata.addFindings(
+                page.stream().flatMap(member -> member.findings().stream()).toList());
         List<MemberProfile> members = page.stream().map(LegacyMember::storable).toList();
         if (state.phase() == MigrationPhase.COPY) {
             context.protocol.copy(state, members);
@@ -82,7 +83,8 @@ final class LegacyScanner {
     }
 
     /** Includes the shards' own IDs in the range, to find members that the legacy database does not have. */
-    private void compare(MigrationState state, List<MemberProfile> members, long after, long last) throws ShardException {
+    private void compare(MigrationState state, List<MemberProfile> members, long after, long last)
+            throws ShardException {
         Set<Long> ids = new TreeSet<>(context.shards.memberIds(after, last, 2 * PAGE_SIZE));
         members.forEach(member -> ids.add(member.id()));
         MemberComparator comparator = new MemberComparator(context);

@@ -26,13 +26,16 @@ final class MemberComparator {
     List<Long> mismatches(Collection<Long> ids, List<MemberProfile> expected) throws ShardException {
         Map<Long, MemberProfile> legacy = byId(expected);
         Map<Long, MemberProfile> copies = byId(context.shards.read(ids));
-        Map<Account, Long> owners =
-                context.shards.owners(expected.stream().flatMap(member -> member.accounts().stream()).toList());
+        Map<Account, Long> owners = context.shards.owners(
+                expected.stream().flatMap(member -> member.accounts().stream()).toList());
         return ids.stream()
                 .filter(id -> {
                     MemberProfile member = legacy.get(id);
                     return !Objects.equals(member, copies.get(id))
-                            || (member != null && !member.accounts().stream().map(owners::get).allMatch(id::equals));
+                            || (member != null
+                                    && !member.accounts().stream()
+                                            .map(owners::get)
+                                            .allMatch(id::equals));
                 })
                 .toList();
     }

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 public final class MigrationController {
     private static final int HISTORY_LENGTH = 5;
     private static final long POLL_MILLIS = 10;
-    private static final long CONFIRMATION_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(3 * MigrationMetadata.LEASE_SECONDS);
+    private static final long CONFIRMATION_TIMEOUT_NANOS =
+            TimeUnit.SECONDS.toNanos(3 * MigrationMetadata.LEASE_SECONDS);
 
     private final MigrationContext context;
     private final MigrationMetadata metadata;
@@ -34,7 +35,8 @@ public final class MigrationController {
         this.metadata = context.metadata;
         this.listener = listener;
         if (!metadata.hasTables()) {
-            throw new MigrationException("The migration's tables are missing. Run 'member schema' with these settings.");
+            throw new MigrationException(
+                    "The migration's tables are missing. Run 'member schema' with these settings.");
         }
     }
 
@@ -95,7 +97,8 @@ public final class MigrationController {
      * @param percent the share of reads to shift; null for the default step
      * @param complete whether the operator has confirmed the last step, which cannot be undone
      */
-    public void next(String reason, @Nullable Integer percent, boolean complete) throws ShardException, InterruptedException {
+    public void next(String reason, @Nullable Integer percent, boolean complete)
+            throws ShardException, InterruptedException {
         MigrationState state = metadata.state();
         MigrationState target = percent == null ? state.next() : state.shiftReads(percent);
         if (complete != (target.phase() == MigrationPhase.COMPLETE)) {
@@ -215,8 +218,8 @@ public final class MigrationController {
                 return;
             }
             if (System.nanoTime() - deadline >= 0) {
-                throw new MigrationException("The instances " + behind + " have not confirmed the phase " + state.phase()
-                        + ". Check their logs, or stop them.");
+                throw new MigrationException("The instances " + behind + " have not confirmed the phase "
+                        + state.phase() + ". Check their logs, or stop them.");
             }
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }

@@ -43,7 +43,8 @@ final class MigrationReader implements MemberReader {
     private final MigrationStateTracker tracker;
     private final LongConsumer onMismatch;
 
-    MigrationReader(LegacyDatabase legacy, MemberReader shards, MigrationStateTracker tracker, LongConsumer onMismatch) {
+    MigrationReader(
+            LegacyDatabase legacy, MemberReader shards, MigrationStateTracker tracker, LongConsumer onMismatch) {
         this.legacy = legacy;
         this.shards = shards;
         this.tracker = tracker;
@@ -116,7 +117,8 @@ final class MigrationReader implements MemberReader {
                     COMPARISONS.labels("equal").inc();
                     return new ReadResult(copy.member(), copy.version(), copy.body(), copy.source(), 0, false);
                 }
-                boolean comparable = copy != null && copy.member() == expected.member() && copy.version() == expected.version();
+                boolean comparable =
+                        copy != null && copy.member() == expected.member() && copy.version() == expected.version();
                 COMPARISONS.labels(comparable ? "different" : "other-version").inc();
                 onMismatch.accept(expected.member());
             } catch (ShardException | AccountLockedException e) {
@@ -131,7 +133,12 @@ final class MigrationReader implements MemberReader {
     private @Nullable ReadResult legacyMember(long id) throws ShardException {
         return legacy.member(id)
                 .map(member -> new ReadResult(
-                        id, member.version(), MemberDocument.of(member.profile()).body(), Source.LEGACY, 0, false))
+                        id,
+                        member.version(),
+                        MemberDocument.of(member.profile()).body(),
+                        Source.LEGACY,
+                        0,
+                        false))
                 .orElse(null);
     }
 

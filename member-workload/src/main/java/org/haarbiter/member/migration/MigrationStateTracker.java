@@ -32,7 +32,8 @@ final class MigrationStateTracker implements AutoCloseable {
     record Lease(MigrationState state, boolean known, long renewedNanos, long epochNanos, long termNanos) {
         /** Whether the migration is at most one step beyond this state. */
         boolean isValid() {
-            return state.phase() == MigrationPhase.COMPLETE || (known && System.nanoTime() - renewedNanos < LEASE_NANOS);
+            return state.phase() == MigrationPhase.COMPLETE
+                    || (known && System.nanoTime() - renewedNanos < LEASE_NANOS);
         }
 
         /** Before the migration begins, the legacy database must not depend on the shards. Its fence suffices. */
@@ -43,7 +44,8 @@ final class MigrationStateTracker implements AutoCloseable {
 
     private final MigrationMetadata metadata;
     private final String name;
-    private final ScheduledThreadPoolExecutor poller = new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("migration-state"));
+    private final ScheduledThreadPoolExecutor poller =
+            new ScheduledThreadPoolExecutor(1, DaemonThreads.factory("migration-state"));
     private volatile Lease lease = new Lease(MigrationState.INITIAL, false, 0, 0, 0);
 
     /** Confined to the polling thread, like {@link #failing}. */
@@ -81,7 +83,9 @@ final class MigrationStateTracker implements AutoCloseable {
     private void refresh() throws ShardException {
         Lease old = lease;
         long startNanos = System.nanoTime();
-        boolean renews = !old.known() || confirmedEpoch != old.state().epoch() || startNanos - old.renewedNanos() > RENEWAL_NANOS;
+        boolean renews = !old.known()
+                || confirmedEpoch != old.state().epoch()
+                || startNanos - old.renewedNanos() > RENEWAL_NANOS;
         // Write before reading: a command then either sees this instance, or this instance sees the command's state.
         if (renews) {
             metadata.confirm(name, old.state().epoch());

@@ -60,7 +60,8 @@ public record MigrationStatus(
                     + (finding.kind() == Kind.DIFFERENCE ? "" : "  '" + account + "'"));
         }
         lines.add("history:");
-        history.forEach(entry -> lines.add("  " + entry.time() + "  " + describe(entry.state()) + ": " + entry.reason()));
+        history.forEach(
+                entry -> lines.add("  " + entry.time() + "  " + describe(entry.state()) + ": " + entry.reason()));
         blockers.forEach(blocker -> lines.add("blocked:    " + blocker));
         return String.join(System.lineSeparator(), lines);
     }

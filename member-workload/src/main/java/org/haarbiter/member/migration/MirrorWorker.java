@@ -54,7 +54,8 @@ final class MirrorWorker implements AutoCloseable {
     /** A sample of the members for which a read has found a mismatch. */
     private final BlockingQueue<Long> suspects = new ArrayBlockingQueue<>(200);
 
-    private final ScheduledThreadPoolExecutor threads = new ScheduledThreadPoolExecutor(3, DaemonThreads.factory("migration-mirror"));
+    private final ScheduledThreadPoolExecutor threads =
+            new ScheduledThreadPoolExecutor(3, DaemonThreads.factory("migration-mirror"));
 
     /** Starts the worker. The publisher sends a member that has changed in the shards to the derived stores. */
     MirrorWorker(MigrationContext context, MigrationStateTracker tracker, LongConsumer publisher) {
@@ -94,8 +95,10 @@ final class MirrorWorker implements AutoCloseable {
     private boolean mirrorDecided(MigrationState state) throws ShardException {
         List<Decided> batch = new ArrayList<>();
         int unused = decided.drainTo(batch);
-        List<LoggedRequest> requests =
-                batch.stream().filter(item -> item.term() == state.term()).map(Decided::request).toList();
+        List<LoggedRequest> requests = batch.stream()
+                .filter(item -> item.term() == state.term())
+                .map(Decided::request)
+                .toList();
         boolean complete = requests.isEmpty() || context.protocol.mirror(state, requests);
         if (state.phase().legacyDecides()) {
             requests.forEach(request -> publisher.accept(request.member()));

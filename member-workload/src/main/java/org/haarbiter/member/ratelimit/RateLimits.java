@@ -68,7 +68,13 @@ public final class RateLimits {
      * @param rejected the number of rejected requests, by {@link Rule#label}
      */
     public record CallerTraffic(
-            String caller, int limit, int reserved, long rate, long peakRate, long admitted, Map<String, Long> rejected) {}
+            String caller,
+            int limit,
+            int reserved,
+            long rate,
+            long peakRate,
+            long admitted,
+            Map<String, Long> rejected) {}
 
     /** One caller's counters, which outlive a reload. */
     private static final class Usage {

@@ -14,8 +14,8 @@ public interface MemberReader {
      * @param maxStalenessMillis lowers both configured bounds; 0 demands the primary
      * @throws ShardException if the primary is unavailable, and no other source is within the bound
      */
-    @Nullable ReadResult member(String caller, long id, long minVersion, long maxStalenessMillis)
-            throws ShardException;
+    @Nullable
+    ReadResult member(String caller, long id, long minVersion, long maxStalenessMillis) throws ShardException;
 
     /**
      * Reads the member that has an account; null if there is none.
@@ -23,6 +23,7 @@ public interface MemberReader {
      * @param maxStalenessMillis lowers both configured bounds; 0 demands the primaries
      * @throws ShardException if a primary is unavailable, and the other sources are too stale or contradict each other
      */
-    @Nullable ReadResult account(String caller, Account account, long maxStalenessMillis)
+    @Nullable
+    ReadResult account(String caller, Account account, long maxStalenessMillis)
             throws ShardException, AccountLockedException;
 }

@@ -188,7 +188,8 @@ public final class ReadChain implements MemberReader, AutoCloseable {
             if (found != null) {
                 return found;
             }
-            List<ReadResult> degraded = verified.values().stream().flatMap(Optional::stream).toList();
+            List<ReadResult> degraded =
+                    verified.values().stream().flatMap(Optional::stream).toList();
             // A second possible owner is evidence that the account was rebound.
             if (degraded.size() == 1 && unverified.isEmpty()) {
                 return degraded.get(0);
@@ -222,7 +223,8 @@ public final class ReadChain implements MemberReader, AutoCloseable {
         private @Nullable ReadResult verify(long candidate) {
             if (!verified.containsKey(candidate) && !unverified.containsKey(candidate)) {
                 try {
-                    verified.put(candidate, Optional.ofNullable(member(candidate)).filter(matches));
+                    verified.put(
+                            candidate, Optional.ofNullable(member(candidate)).filter(matches));
                 } catch (ShardException e) {
                     failedGroups.put(e.group(), e);
                     unverified.put(candidate, e);

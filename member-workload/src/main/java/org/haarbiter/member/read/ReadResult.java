@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  *     primary, {@link Long#MAX_VALUE} if unknown
  * @param degraded whether the staleness exceeds the normal bound, because the member's group is down or slow
  */
-public record ReadResult(long member, long version, String body, Source source, long stalenessMillis, boolean degraded) {
+public record ReadResult(
+        long member, long version, String body, Source source, long stalenessMillis, boolean degraded) {
     static ReadResult of(MemberDocument document, Source source, long stalenessMillis) {
         return new ReadResult(
                 Long.parseLong(document.id()), document.version(), document.body(), source, stalenessMillis, false);
@@ -24,7 +25,12 @@ public record ReadResult(long member, long version, String body, Source source, 
         }
         ReadResult newer = other.version >= version ? other : this;
         return new ReadResult(
-                member, newer.version, newer.body, newer.source, Math.min(stalenessMillis, other.stalenessMillis), false);
+                member,
+                newer.version,
+                newer.body,
+                newer.source,
+                Math.min(stalenessMillis, other.stalenessMillis),
+                false);
     }
 
     ReadResult asDegraded() {

@@ -42,7 +42,8 @@ final class StoreSources implements ReadSources {
             LongConsumer cacheFiller) {
         this.settings = settings;
         this.shards = store.newReader(settings);
-        this.cache = stores.caches().get(MemberSettings.cacheName(settings.stores().site()));
+        this.cache =
+                stores.caches().get(MemberSettings.cacheName(settings.stores().site()));
         this.search = search;
         this.cacheFiller = cacheFiller;
         this.monitor = new GroupMonitor(settings, shards);
@@ -61,10 +62,12 @@ final class StoreSources implements ReadSources {
                             : ReadResult.of(MemberDocument.of(found.member()), source, age(found.heartbeatMillis()));
                 }
                 case SEARCH -> {
-                    SearchClient.Indexed found = search == null ? null : search.get(caller, Long.toString(member), shard);
+                    SearchClient.Indexed found =
+                            search == null ? null : search.get(caller, Long.toString(member), shard);
                     yield found == null ? null : ReadResult.of(found.document(), source, age(found.syncedMillis()));
                 }
-                case SHARD, LEGACY -> throw new IllegalArgumentException("a primary's failure must not look like a miss");
+                case SHARD, LEGACY ->
+                    throw new IllegalArgumentException("a primary's failure must not look like a miss");
             };
         } catch (ShardException | DerivedStoreException e) {
             // The breaker reports persistent failures.
@@ -84,7 +87,9 @@ final class StoreSources implements ReadSources {
     }
 
     private static @Nullable ReadResult toResult(RedisCache.@Nullable Cached found) {
-        return found == null ? null : ReadResult.of(found.document(), Source.CACHE, Math.max(1, found.stalenessMillis()));
+        return found == null
+                ? null
+                : ReadResult.of(found.document(), Source.CACHE, Math.max(1, found.stalenessMillis()));
     }
 
     private static long age(long wallClockMillis) {
@@ -99,7 +104,8 @@ final class StoreSources implements ReadSources {
                 case CACHE -> cache == null ? List.of() : cache.candidates(account);
                 case REPLICA -> shards.ownerFromReplica(account);
                 case SEARCH -> search == null ? List.of() : search.candidates(caller, account);
-                case SHARD, LEGACY -> throw new IllegalArgumentException("a primary's failure must not look like a miss");
+                case SHARD, LEGACY ->
+                    throw new IllegalArgumentException("a primary's failure must not look like a miss");
             };
         } catch (ShardException | DerivedStoreException e) {
             LOG.debug("cannot look up {} in source {}", account, source.label(), e);
@@ -144,7 +150,9 @@ final class StoreSources implements ReadSources {
     @Override
     public void fillCache(long member) {
         // Otherwise each read that a replica serves for a failed cache would also query the primary.
-        if (cache != null && cache.isHealthy() && !isImpaired(settings.shards().ofMember(member).group())) {
+        if (cache != null
+                && cache.isHealthy()
+                && !isImpaired(settings.shards().ofMember(member).group())) {
             cacheFiller.accept(member);
         }
     }

@@ -80,7 +80,8 @@ public final class SearchClient {
         }
         try {
             HostPort node = new HostPort(resolver.resolve(name.host()), name.port());
-            return breakers.computeIfAbsent(node, n -> new Breaker(Breaker.Kind.SEARCH, n.toString(), SearchCluster::isOutage))
+            return breakers.computeIfAbsent(
+                            node, n -> new Breaker(Breaker.Kind.SEARCH, n.toString(), SearchCluster::isOutage))
                     .call(() -> send(node, query), DerivedStoreException::new);
         } catch (IOException e) {
             throw new DerivedStoreException("cannot resolve " + name.host() + ": " + e.getMessage(), e);
@@ -100,7 +101,8 @@ public final class SearchClient {
 
     /** Reads the shard's watermark and then the member from one cluster, in real time; null if either is missing. */
     public @Nullable Indexed get(String caller, String member, Shard shard) throws DerivedStoreException {
-        String watermark = "/" + SearchCluster.WATERMARK_INDEX + "/_source/" + SearchCluster.watermarkId(search.index(), shard);
+        String watermark =
+                "/" + SearchCluster.WATERMARK_INDEX + "/_source/" + SearchCluster.watermarkId(search.index(), shard);
         try {
             return execute(caller, (node, deadline) -> {
                 JsonNode mark = client.request(node, "GET", watermark, "", deadline);
@@ -108,8 +110,11 @@ public final class SearchClient {
                 // The watermark says nothing about an index that has been restored or recreated since.
                 String generation = SearchCluster.parseGeneration(
                         client.request(node, "GET", SearchCluster.generationPath(search.index()), "", deadline));
-                long synced = mark.path("generation").asText().equals(generation) ? mark.path("synced_millis").asLong() : 0;
-                return new Indexed(new MemberDocument(member, found.path("version").asLong(), found.toString()), synced);
+                long synced = mark.path("generation").asText().equals(generation)
+                        ? mark.path("synced_millis").asLong()
+                        : 0;
+                return new Indexed(
+                        new MemberDocument(member, found.path("version").asLong(), found.toString()), synced);
             });
         } catch (DerivedStoreException e) {
             if (e.getCause() instanceof HttpClientException cause && cause.status() == NOT_FOUND) {
@@ -140,7 +145,8 @@ public final class SearchClient {
         terms.forEach((field, value) -> filter.addObject().putObject("term").put("accounts." + field, value));
         JsonNode response = execute(
                 caller,
-                (node, deadline) -> client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
+                (node, deadline) ->
+                        client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
         List<JsonNode> members = new ArrayList<>();
         response.path("hits").path("hits").forEach(hit -> members.add(hit.path("_source")));
         // Sort here, to spare the nodes.

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param credentials null for a server without authentication
  * @param ca the CA of the server's certificate, in PEM; null for a connection without TLS
  */
-public record ClientSecurity(@Nullable Credentials credentials, @Nullable Path ca) {
+public record ClientSecurity(
+        @Nullable Credentials credentials, @Nullable Path ca) {
     /** Neither a login nor TLS. */
     public static final ClientSecurity NONE = new ClientSecurity(null, null);
 
@@ -31,6 +32,7 @@ public record ClientSecurity(@Nullable Credentials credentials, @Nullable Path c
                 section.check(false, caKey, ca, expected + ": " + e.getMessage());
             }
         }
-        return new ClientSecurity(section.has(login) ? Credentials.read(section, login, section.path(login)) : null, ca);
+        return new ClientSecurity(
+                section.has(login) ? Credentials.read(section, login, section.path(login)) : null, ca);
     }
 }

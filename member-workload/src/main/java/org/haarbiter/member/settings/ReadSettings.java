@@ -33,7 +33,8 @@ public record ReadSettings(int maxStalenessMillis, int outageStalenessMillis, Li
             boolean valid = address != null && Integer.parseInt(parts.group(2)) <= 8 * address.getAddress().length;
             section.check(valid, "local-networks", network, "must be a network such as 10.1.0.0/16");
             if (valid) {
-                networks.add(new IpSubnetFilterRule(address, Integer.parseInt(parts.group(2)), IpFilterRuleType.ACCEPT));
+                networks.add(
+                        new IpSubnetFilterRule(address, Integer.parseInt(parts.group(2)), IpFilterRuleType.ACCEPT));
             }
         }
         return new ReadSettings(

@@ -40,7 +40,8 @@ public record TrafficRules(int total, int perSubject, Map<String, Caller> caller
      * @param reserved the part of the total limit that no other caller may use
      * @param search the address of its dedicated search cluster; null to use the shared one
      */
-    public record Caller(String name, int rate, int reserved, @Nullable HostPort search) {}
+    public record Caller(
+            String name, int rate, int reserved, @Nullable HostPort search) {}
 
     /**
      * Identifies the caller of a request. Ignores the header while no caller has a token, so that clients can send
@@ -135,7 +136,8 @@ public record TrafficRules(int total, int perSubject, Map<String, Caller> caller
     private static String digest(String token) {
         try {
             return Base64.getEncoder()
-                    .encodeToString(MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
+                    .encodeToString(
+                            MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every JDK has SHA-256", e);
         }

@@ -25,11 +25,7 @@ public final class AuditProgressStore {
      * @param finishedMillisAgo the time since a pass finished, or since the first one started
      */
     public record Progress(
-            long batch,
-            AuditCursor cursor,
-            long skippedRows,
-            long leaseMillis,
-            long finishedMillisAgo) {}
+            long batch, AuditCursor cursor, long skippedRows, long leaseMillis, long finishedMillisAgo) {}
 
     private final ShardExecutor executor;
 

@@ -174,7 +174,8 @@ public final class AuditStore {
         int deleted = PAGE_SIZE;
         while (deleted == PAGE_SIZE) {
             deleted = executor.autoCommit(
-                    shard, connection -> update(connection, shard, "DELETE FROM " + rows + " LIMIT ?", value, PAGE_SIZE));
+                    shard,
+                    connection -> update(connection, shard, "DELETE FROM " + rows + " LIMIT ?", value, PAGE_SIZE));
         }
     }
 
@@ -197,6 +198,7 @@ public final class AuditStore {
     /** The number of a member's bindings up to and including this platform. */
     public int countBindings(Shard shard, long member, String platform) throws ShardException {
         String sql = "SELECT COUNT(*) FROM {}.binding WHERE member_id=? AND platform <= ?";
-        return executor.query(shard, row -> row.getInt(1), sql, member, platform).get(0);
+        return executor.query(shard, row -> row.getInt(1), sql, member, platform)
+                .get(0);
     }
 }

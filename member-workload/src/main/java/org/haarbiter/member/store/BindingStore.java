@@ -97,7 +97,9 @@ public final class BindingStore implements Bindings.Steps {
                         account.platform(),
                         account.name());
                 ResultSet rows = statement.executeQuery()) {
-            return rows.next() ? new Owner(rows.getLong(1), rows.getString(2), rows.getLong(3), rows.getBoolean(4)) : null;
+            return rows.next()
+                    ? new Owner(rows.getLong(1), rows.getString(2), rows.getLong(3), rows.getBoolean(4))
+                    : null;
         }
     }
 
@@ -200,12 +202,7 @@ public final class BindingStore implements Bindings.Steps {
                         account.name(),
                         token);
         Statements statements = members.bumpVersion(binding, member)
-                .with(
-                        INSERT_RESULT + "(?, ?, ?, ?, LAST_INSERT_ID())",
-                        member,
-                        token,
-                        request,
-                        Result.BOUND.name());
+                .with(INSERT_RESULT + "(?, ?, ?, ?, LAST_INSERT_ID())", member, token, request, Result.BOUND.name());
         return executor.write(shard, member, Step.NEXT, true, connection -> {
             Result rejection = Result.NO_MEMBER;
             try {
@@ -337,7 +334,14 @@ public final class BindingStore implements Bindings.Steps {
                 return TokenState.BOUND;
             }
             int unused = update(
-                    connection, shard, INSERT_OR_KEEP_RESULT, member, token, bindRequest(account), Result.VOID.name(), 0);
+                    connection,
+                    shard,
+                    INSERT_OR_KEEP_RESULT,
+                    member,
+                    token,
+                    bindRequest(account),
+                    Result.VOID.name(),
+                    0);
             // The token may have bound the account concurrently.
             return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
         });

@@ -60,7 +60,8 @@ public final class MemberStore {
     }
 
     /** Passes a response to the listener, and returns it. Must precede the commit of the deciding transaction. */
-    BindResponse decided(Connection connection, Shard shard, long member, String token, String request, BindResponse response)
+    BindResponse decided(
+            Connection connection, Shard shard, long member, String token, String request, BindResponse response)
             throws SQLException {
         if (listener != null && response.result() != Result.KEY_REUSED) {
             listener.onDecided(connection, shard, new LoggedRequest(member, token, request, response));

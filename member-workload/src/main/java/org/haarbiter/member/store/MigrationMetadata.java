@@ -52,7 +52,8 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
 
     /** Whether {@link #createTables} has run. */
     public boolean hasTables() throws ShardException {
-        return !executor.query(shard, row -> row.getString(1), "SHOW TABLES FROM {} LIKE 'migration_state'").isEmpty();
+        return !executor.query(shard, row -> row.getString(1), "SHOW TABLES FROM {} LIKE 'migration_state'")
+                .isEmpty();
     }
 
     /** The current state. */
@@ -90,7 +91,11 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
                 state.paused(),
                 reason,
                 command);
-        return executor.query(shard, row -> row.getString(1), "SELECT command FROM {}.migration_state WHERE epoch=?", state.epoch())
+        return executor.query(
+                        shard,
+                        row -> row.getString(1),
+                        "SELECT command FROM {}.migration_state WHERE epoch=?",
+                        state.epoch())
                 .contains(command);
     }
 
@@ -147,12 +152,14 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
             List<Object> values = new ArrayList<>();
             for (MigrationFinding item : batch) {
                 Account account = item.account();
-                String identity = item.kind() + " " + item.member() + " " + account.platform().length() + " " + account;
+                String identity = item.kind() + " " + item.member() + " "
+                        + account.platform().length() + " " + account;
                 values.addAll(List.of(identity, item.kind().name(), item.member(), account.platform(), account.name()));
             }
             execute(
                     "INSERT INTO {}.migration_finding (fingerprint, kind, member_id, platform, account) VALUES "
-                            + placeholders("(SHA2(?, 256), ?, ?, ?, ?)", batch.size()) + " ON DUPLICATE KEY UPDATE id=id",
+                            + placeholders("(SHA2(?, 256), ?, ?, ?, ?)", batch.size())
+                            + " ON DUPLICATE KEY UPDATE id=id",
                     values.toArray());
         }
     }
@@ -175,7 +182,8 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
 
     /** The number of open findings. */
     public long countOpenFindings() throws ShardException {
-        return executor.query(shard, row -> row.getLong(1), "SELECT COUNT(*) FROM {}.migration_finding WHERE closed=0").get(0);
+        return executor.query(shard, row -> row.getLong(1), "SELECT COUNT(*) FROM {}.migration_finding WHERE closed=0")
+                .get(0);
     }
 
     /** Records an operator's decision, before it is applied. */
@@ -189,7 +197,10 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
      * @param accepted whether the data stays as it is, so that later scans must not report it again
      */
     public void closeFinding(long finding, boolean accepted) throws ShardException {
-        execute("UPDATE {}.migration_finding SET closed=1, fingerprint=IF(?, fingerprint, NULL) WHERE id=?", accepted, finding);
+        execute(
+                "UPDATE {}.migration_finding SET closed=1, fingerprint=IF(?, fingerprint, NULL) WHERE id=?",
+                accepted,
+                finding);
     }
 
     private void execute(String sql, Object... values) throws ShardException {

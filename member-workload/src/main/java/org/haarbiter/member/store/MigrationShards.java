@@ -103,7 +103,8 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     private void executeEverywhere(String sql, Object... values) throws ShardException {
         Object unused = inParallel(
                 shards.shards(),
-                shard -> Collections.singletonList(executor.autoCommit(shard, connection -> update(connection, shard, sql, values))));
+                shard -> Collections.singletonList(
+                        executor.autoCommit(shard, connection -> update(connection, shard, sql, values))));
     }
 
     @Override
@@ -114,7 +115,9 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
                 shard,
                 epoch,
                 new Statements()
-                        .with("REPLACE INTO {}.migration_log VALUES (?, ?, ?, ?, ?)", columns(request).toArray())
+                        .with(
+                                "REPLACE INTO {}.migration_log VALUES (?, ?, ?, ?, ?)",
+                                columns(request).toArray())
                         .with("SELECT epoch FROM {}.migration_fence LOCK IN SHARE MODE")));
         return new ShardWriter(
                 logged,
@@ -140,7 +143,12 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     private static List<Object> columns(LoggedRequest request) {
         BindResponse response = request.response();
-        return List.of(request.member(), request.key(), request.request(), response.result().name(), response.version());
+        return List.of(
+                request.member(),
+                request.key(),
+                request.request(),
+                response.result().name(),
+                response.version());
     }
 
     /** Reads a row of either change log: member, key, request, result and version. */
@@ -157,8 +165,10 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     /** The member IDs above {@code after} and up to {@code last}; at most the lowest {@code limit} of each shard. */
     public List<Long> memberIds(long after, long last, int limit) throws ShardException {
-        String sql = "SELECT member_id FROM {}.member WHERE member_id > ? AND member_id <= ? ORDER BY member_id LIMIT ?";
-        return inParallel(shards.shards(), shard -> executor.query(shard, row -> row.getLong(1), sql, after, last, limit));
+        String sql =
+                "SELECT member_id FROM {}.member WHERE member_id > ? AND member_id <= ? ORDER BY member_id LIMIT ?";
+        return inParallel(
+                shards.shards(), shard -> executor.query(shard, row -> row.getLong(1), sql, after, last, limit));
     }
 
     /** The owners of these accounts; accounts without one are left out. */
@@ -169,7 +179,9 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
             addRows(
                     query,
                     "SELECT platform, account, member_id, token FROM {}.owner WHERE (platform, account) IN (%s)",
-                    byShard.getOrDefault(shard, List.of()).stream().map(account -> row(account)).toList());
+                    byShard.getOrDefault(shard, List.of()).stream()
+                            .map(account -> row(account))
+                            .toList());
             return executor.query(shard, BindingRow::read, query.sql(), query.values());
         });
         return rows.stream().collect(Collectors.toMap(BindingRow::account, BindingRow::member));
@@ -211,7 +223,9 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
             Statements deletes = new Statements().with(BEGIN);
             for (LoggedRequest request : byShard.getOrDefault(shard, List.of())) {
                 deletes.with(
-                        "DELETE FROM {}.migration_log WHERE member_id=? AND request_key=?", request.member(), request.key());
+                        "DELETE FROM {}.migration_log WHERE member_id=? AND request_key=?",
+                        request.member(),
+                        request.key());
             }
             return Collections.singletonList(executor.execute(shard, connection -> update(connection, shard, deletes)));
         });
@@ -220,7 +234,8 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     @Override
     public void storeClaims(MigrationState state, List<AccountClaim> claims) throws ShardException {
         writeBatches(state, claims, claim -> shards.ofAccount(claim.account()), (connection, shard, batch) -> {
-            Map<Account, List<AccountClaim>> incoming = batch.stream().collect(Collectors.groupingBy(AccountClaim::account));
+            Map<Account, List<AccountClaim>> incoming =
+                    batch.stream().collect(Collectors.groupingBy(AccountClaim::account));
             Statements query = new Statements();
             addRows(
                     query,
@@ -249,7 +264,10 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
                 }
             });
             addRows(statements, "REPLACE INTO {}.migration_claim VALUES %s", claimRows);
-            addRows(statements, "REPLACE INTO {}.owner (platform, account, member_id, token, settled) VALUES %s", ownerRows);
+            addRows(
+                    statements,
+                    "REPLACE INTO {}.owner (platform, account, member_id, token, settled) VALUES %s",
+                    ownerRows);
             return statements;
         });
     }
@@ -287,7 +305,8 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     private Statements prepareMembers(Connection connection, Shard shard, List<MemberProfile> batch, String token)
             throws SQLException {
-        String query = "SELECT member_id, version FROM {}.member WHERE member_id IN (" + placeholders("?", batch.size()) + ")";
+        String query =
+                "SELECT member_id, version FROM {}.member WHERE member_id IN (" + placeholders("?", batch.size()) + ")";
         Object[] ids = batch.stream().map(MemberProfile::id).toArray();
         Map<Long, Long> versions = queryList(connection, shard, MemberVersion::read, query, ids).stream()
                 .collect(Collectors.toMap(MemberVersion::member, MemberVersion::version));
@@ -319,19 +338,23 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     }
 
     private static List<Object> row(Account account, Object... more) {
-        return Stream.concat(Stream.of(account.platform(), account.name()), Stream.of(more)).toList();
+        return Stream.concat(Stream.of(account.platform(), account.name()), Stream.of(more))
+                .toList();
     }
 
     /** Adds a statement in which {@code %s} stands for these rows, unless there are none. */
     private static void addRows(Statements statements, String sql, List<List<Object>> rows) {
         if (!rows.isEmpty()) {
             String row = "(" + placeholders("?", rows.get(0).size()) + ")";
-            statements.with(sql.replace("%s", placeholders(row, rows.size())), rows.stream().flatMap(List::stream).toArray());
+            statements.with(
+                    sql.replace("%s", placeholders(row, rows.size())),
+                    rows.stream().flatMap(List::stream).toArray());
         }
     }
 
     /** Writes the items to their shards, in transactions that hold the fence's exclusive lock. */
-    private <T> void writeBatches(MigrationState state, List<T> items, Function<T, Shard> shardOf, BatchWriter<T> writer)
+    private <T> void writeBatches(
+            MigrationState state, List<T> items, Function<T, Shard> shardOf, BatchWriter<T> writer)
             throws ShardException {
         Statements lock = new Statements().with(BEGIN).with("SELECT epoch FROM {}.migration_fence FOR UPDATE");
         Map<Shard, List<T>> byShard = items.stream().collect(Collectors.groupingBy(shardOf));
@@ -350,7 +373,9 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     /** Runs the task for each shard, and concatenates the results. The first failure cancels the waiting tasks. */
     private <T> List<T> inParallel(Collection<Shard> targets, ShardTask<T> task) throws ShardException {
-        List<Future<List<T>>> futures = targets.stream().map(shard -> threads.submit(() -> task.run(shard))).toList();
+        List<Future<List<T>>> futures = targets.stream()
+                .map(shard -> threads.submit(() -> task.run(shard)))
+                .toList();
         List<T> results = new ArrayList<>();
         try {
             for (Future<List<T>> future : futures) {

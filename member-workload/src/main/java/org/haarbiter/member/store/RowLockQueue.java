@@ -96,7 +96,9 @@ final class RowLockQueue {
             } catch (ShardException e) {
                 // A later failure does not show that an earlier commit failed.
                 unknownOutcome = e.outcomeUnknown() ? e : unknownOutcome;
-                if (!e.isLockConflict() || System.nanoTime() - deadlineNanos >= 0 || !waiters().tryAcquire()) {
+                if (!e.isLockConflict()
+                        || System.nanoTime() - deadlineNanos >= 0
+                        || !waiters().tryAcquire()) {
                     CONFLICTS.inc(e.isLockConflict() ? 1 : 0);
                     throw Objects.requireNonNullElse(unknownOutcome, e);
                 }

@@ -76,7 +76,8 @@ public final class SchemaManager {
         long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(UPGRADE_RETRY_SECONDS);
         while (true) {
             try {
-                ShardSchema.upgrade(executor.group(shard.group()).schemaChangeSource(), shard, shards.describeBuckets(shard));
+                ShardSchema.upgrade(
+                        executor.group(shard.group()).schemaChangeSource(), shard, shards.describeBuckets(shard));
                 return;
             } catch (SQLException e) {
                 if (System.nanoTime() - deadline >= 0) {

@@ -167,7 +167,8 @@ final class ShardExecutor implements AutoCloseable {
         try {
             return execute(shard.group(), step, transaction, connection -> {
                 if (!verifiedShards.contains(shard)) {
-                    ShardSchema.checkCurrent(connection, shard, settings.shards().describeBuckets(shard), settings.migration() != null);
+                    ShardSchema.checkCurrent(
+                            connection, shard, settings.shards().describeBuckets(shard), settings.migration() != null);
                     verifiedShards.add(shard);
                 }
                 return work.run(connection);

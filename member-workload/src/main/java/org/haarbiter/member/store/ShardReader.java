@@ -43,7 +43,8 @@ public final class ShardReader {
     private record MemberRow(long version, @Nullable String platform, String account, long heartbeatMillis) {}
 
     /** A group's shards and breakers. The first shard has the heartbeat, because replication is ordered per server. */
-    private record Group(List<Shard> shards, Breaker primary, @Nullable Breaker replicas) {}
+    private record Group(
+            List<Shard> shards, Breaker primary, @Nullable Breaker replicas) {}
 
     private final ShardExecutor executor;
     private final ShardMap shards;
@@ -57,7 +58,8 @@ public final class ShardReader {
         this.primaryCounter = new RemoteReadCounter(settings.reads(), "shard");
         this.replicaCounter = new RemoteReadCounter(settings.reads(), "replica");
         shards.shards().stream().collect(Collectors.groupingBy(Shard::group)).forEach((name, groupShards) -> {
-            boolean hasReplicas = Objects.requireNonNull(settings.groups().get(name)).reads() != null;
+            boolean hasReplicas =
+                    Objects.requireNonNull(settings.groups().get(name)).reads() != null;
             Breaker replicas = hasReplicas ? new Breaker(Breaker.Kind.REPLICAS, name) : null;
             groups.put(name, new Group(groupShards, new Breaker(Breaker.Kind.GROUP, name), replicas));
         });
@@ -95,7 +97,9 @@ public final class ShardReader {
         List<MemberRow> rows = onReplica(
                 shard,
                 connection -> selectMember(connection, shard, member, "(SELECT millis FROM " + schema + ".heartbeat)"));
-        return rows.isEmpty() ? null : new Replicated(toProfile(member, rows), rows.get(0).heartbeatMillis());
+        return rows.isEmpty()
+                ? null
+                : new Replicated(toProfile(member, rows), rows.get(0).heartbeatMillis());
     }
 
     private static List<MemberRow> selectMember(Connection connection, Shard shard, long member, String heartbeat)
@@ -152,11 +156,13 @@ public final class ShardReader {
     public List<Account> lockedAccounts(String name, int limit) throws ShardException {
         List<Shard> all = group(name).shards();
         String sql = all.stream()
-                .map(shard -> "SELECT platform, account FROM " + shard.schema() + ".owner WHERE settled=" + BindingStore.LOCKED)
+                .map(shard -> "SELECT platform, account FROM " + shard.schema() + ".owner WHERE settled="
+                        + BindingStore.LOCKED)
                 .collect(Collectors.joining(" UNION ALL ", "", " LIMIT " + limit));
         return onPrimary(
                 all.get(0),
-                connection -> queryList(connection, all.get(0), row -> new Account(row.getString(1), row.getString(2)), sql));
+                connection ->
+                        queryList(connection, all.get(0), row -> new Account(row.getString(1), row.getString(2)), sql));
     }
 
     /** Writes the current time to a group that is read from replicas, unless an instance did within the interval. */
@@ -202,9 +208,11 @@ public final class ShardReader {
     private <T> List<T> onReplica(Shard shard, Work<List<T>> work) throws ShardException {
         Group group = group(shard.group());
         Breaker breaker = group.replicas();
-        if (breaker == null || breaker.diverts(() -> executor.replicas(shard.group()).attempt(shard.group(), trial(group)))) {
+        if (breaker == null
+                || breaker.diverts(() -> executor.replicas(shard.group()).attempt(shard.group(), trial(group)))) {
             return List.of();
         }
-        return Objects.requireNonNullElse(executor.queryReplica(shard, breaker, counted(replicaCounter, work)), List.of());
+        return Objects.requireNonNullElse(
+                executor.queryReplica(shard, breaker, counted(replicaCounter, work)), List.of());
     }
 }

@@ -41,7 +41,8 @@ final class ShardSchema {
     private ShardSchema() {}
 
     /** Checks that the shard has this build's version, the required collation and these buckets. */
-    static void checkCurrent(Connection connection, Shard shard, String buckets, boolean migrationConfigured) throws SQLException {
+    static void checkCurrent(Connection connection, Shard shard, String buckets, boolean migrationConfigured)
+            throws SQLException {
         Map<String, String> tables = tableComments(connection, shard);
         long version = checkUpgradable(connection, shard, buckets, tables);
         // This process would bypass the migration's change log and fences.

@@ -88,7 +88,8 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     public RocketMqTopic(MemberSettings.Stream settings) throws DerivedStoreException {
         this.topic = settings.topic();
         this.breaker = new Breaker(Breaker.Kind.STREAM, settings.name());
-        this.partitionPrefix = settings.name().equals(MemberSettings.STREAM) ? "" : Topic.partitionPrefix(settings.name());
+        this.partitionPrefix =
+                settings.name().equals(MemberSettings.STREAM) ? "" : Topic.partitionPrefix(settings.name());
         Credentials login = settings.security().credentials();
         RPCHook signer =
                 login == null ? null : new AclClientRPCHook(new SessionCredentials(login.user(), login.password()));
@@ -110,8 +111,8 @@ public final class RocketMqTopic implements ChangeSink, Topic, AutoCloseable {
     }
 
     /** Starts the clients. Synchronized, because they read their TLS settings from static fields as they start. */
-    private static synchronized void start(DefaultMQProducer producer, DefaultMQPullConsumer consumer, @Nullable Path ca)
-            throws MQClientException {
+    private static synchronized void start(
+            DefaultMQProducer producer, DefaultMQPullConsumer consumer, @Nullable Path ca) throws MQClientException {
         if (ca != null) {
             // By default the client trusts every certificate.
             TlsSystemConfig.tlsTestModeEnable = false;

@@ -250,7 +250,8 @@ public final class StreamConsumer implements AutoCloseable {
         long position = storedPosition == null ? 0 : storedPosition;
         // Messages may have arrived since the end offset was queried.
         if (position > end && position > topic.endOffset(partition)) {
-            long resume = Math.min(end, requireCovered(Gap.TOPIC_RESET, endOffsets).getOrDefault(partition, 0L));
+            long resume =
+                    Math.min(end, requireCovered(Gap.TOPIC_RESET, endOffsets).getOrDefault(partition, 0L));
             LOG.warn("{}: {} ends before the position {}; resuming at {}", name, partition, position, resume);
             store.deleteCheckpoint(partition);
             return resume;
@@ -260,8 +261,8 @@ public final class StreamConsumer implements AutoCloseable {
         }
         long startOffset = topic.startOffset(partition);
         if (position < startOffset) {
-            var unused =
-                    requireCovered(storedPosition == null ? Gap.FIRST_MESSAGES_EXPIRED : Gap.MESSAGES_EXPIRED, endOffsets);
+            var unused = requireCovered(
+                    storedPosition == null ? Gap.FIRST_MESSAGES_EXPIRED : Gap.MESSAGES_EXPIRED, endOffsets);
             LOG.warn("{}: skipping the expired messages {} to {} of {}", name, position, startOffset, partition);
             position = startOffset;
         }

@@ -143,20 +143,25 @@ class MemberServerTest {
     @Test
     void tokensAreRequiredOnceCallersAreConfigured() throws IOException {
         String callers = "callers: {orders: {token-file: a, rate: 100}}\n";
-        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders")).isTrue();
+        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders"))
+                .isTrue();
         writeTokens("a", "old-token-of-orders\nnew-token-of-orders\n");
         reload(callers);
         assertThat(isAuthenticated("Caller", "orders")).isFalse();
-        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders")).isTrue();
-        assertThat(isAuthenticated("Authorization", "bearer new-token-of-orders")).isTrue();
+        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders"))
+                .isTrue();
+        assertThat(isAuthenticated("Authorization", "bearer new-token-of-orders"))
+                .isTrue();
         assertThat(send("GET", "/livez").join().statusCode()).isEqualTo(200);
         assertThat(send("GET", "/readyz").join().statusCode()).isEqualTo(503);
 
         writeTokens("a", "new-token-of-orders");
         reload(callers + "rate-limits: {anonymous: 100}");
         assertThat(isAuthenticated()).isTrue();
-        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders")).isFalse();
-        assertThat(TrafficReport.fetch(HostPort.parse(URI.create(url).getAuthority())).toTable())
+        assertThat(isAuthenticated("Authorization", "Bearer old-token-of-orders"))
+                .isFalse();
+        assertThat(TrafficReport.fetch(HostPort.parse(URI.create(url).getAuthority()))
+                        .toTable())
                 .containsPattern("(?m)^orders +100 +0 +\\d +\\d +2 +0$");
     }
 
@@ -195,11 +200,15 @@ class MemberServerTest {
     @Test
     void openApiDescribesExactlyTheRoutes() throws IOException {
         List<String> described = new ArrayList<>();
-        JsonNode paths = new ObjectMapper().readTree(send("GET", "/openapi.json").join().body()).path("paths");
+        JsonNode paths = new ObjectMapper()
+                .readTree(send("GET", "/openapi.json").join().body())
+                .path("paths");
         for (Map.Entry<String, JsonNode> path : paths.properties()) {
             String[] segments = path.getKey().substring(1).split("/", -1);
-            path.getValue().fieldNames().forEachRemaining(
-                    method -> described.add(method.toUpperCase(Locale.ROOT) + " " + segments[0] + "/" + segments.length));
+            path.getValue()
+                    .fieldNames()
+                    .forEachRemaining(method ->
+                            described.add(method.toUpperCase(Locale.ROOT) + " " + segments[0] + "/" + segments.length));
         }
         List<String> routes = new ArrayList<>(MemberServer.ROUTES);
         routes.addAll(MemberServer.STATUS_ROUTES);

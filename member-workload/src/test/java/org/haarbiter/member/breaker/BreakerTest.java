@@ -32,9 +32,12 @@ class BreakerTest {
     void opensOnLatencyAndClosesAfterTrialInBackground() {
         Breaker cache = new Breaker(Breaker.Kind.CACHE, "test");
         for (int i = 0; i < 3; i++) {
-            cache.record(() -> new CompletableFuture<>().completeOnTimeout("", 60, TimeUnit.MILLISECONDS).join());
+            cache.record(() -> new CompletableFuture<>()
+                    .completeOnTimeout("", 60, TimeUnit.MILLISECONDS)
+                    .join());
         }
         assertThat(cache.isOpen()).isTrue();
-        Eventually.await("a trial call closes the breaker", Duration.ofMinutes(1)).until(() -> !cache.diverts(() -> ""));
+        Eventually.await("a trial call closes the breaker", Duration.ofMinutes(1))
+                .until(() -> !cache.diverts(() -> ""));
     }
 }

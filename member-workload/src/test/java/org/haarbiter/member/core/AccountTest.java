@@ -18,7 +18,8 @@ class AccountTest {
     @Test
     void acceptsVisibleCharactersOfAnyScript() {
         for (int codePoint : List.of(0x41, 0xE4, 0x5B89, 0x1F600)) {
-            assertThat(Account.validationError("wechat", Character.toString(codePoint).repeat(100)))
+            assertThat(Account.validationError(
+                            "wechat", Character.toString(codePoint).repeat(100)))
                     .as("U+%04X", codePoint)
                     .isNull();
         }

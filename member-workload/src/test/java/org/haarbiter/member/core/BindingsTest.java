@@ -126,7 +126,9 @@ class BindingsTest {
         @Override
         public Owner reserve(Account account, long member, String token) {
             return (Owner) next(() -> {
-                Owner owner = shards.owner() == null ? new Owner(member, token, shards.reservations() + 1, false) : shards.owner();
+                Owner owner = shards.owner() == null
+                        ? new Owner(member, token, shards.reservations() + 1, false)
+                        : shards.owner();
                 shards = shards.with(owner);
                 return owner;
             });
@@ -314,7 +316,8 @@ class BindingsTest {
                 if (first.bind() == reply.bind()) {
                     assertThat(reply).as("duplicates, %s", state).isEqualTo(first);
                 } else {
-                    assertThat(List.of(first.response().result(), reply.response().result()))
+                    assertThat(List.of(
+                                    first.response().result(), reply.response().result()))
                             .as("different requests, %s", state)
                             .containsOnlyOnce(Result.KEY_REUSED);
                 }

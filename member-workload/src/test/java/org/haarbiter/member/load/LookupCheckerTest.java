@@ -47,7 +47,8 @@ class LookupCheckerTest {
     })
     void classifiesLookup(String name, Exchange.Kind kind, long due, long member, long staleness, String expected) {
         LookupChecker checker = new LookupChecker(HISTORY, BOUND_MILLIS, 2 * BOUND_MILLIS);
-        checker.add(new Exchange(kind, due, due + 10, member == 0 ? "404" : "200", "app/anna", member, staleness, false));
+        checker.add(
+                new Exchange(kind, due, due + 10, member == 0 ? "404" : "200", "app/anna", member, staleness, false));
         checker.add(new Exchange(kind, due, due + 10, "503", "app/anna", 0, 0, false));
 
         LookupChecker.Result result = checker.result();

@@ -98,6 +98,12 @@ class RateLimitsTest {
         millis = 1_000;
         assertThat(limits.report())
                 .containsExactly(new RateLimits.CallerTraffic(
-                        "unlimited", 1_000, 0, 0, 60, 60, Map.of("total", 40L, "caller", 0L, "subject", 0L, "concurrency", 0L)));
+                        "unlimited",
+                        1_000,
+                        0,
+                        0,
+                        60,
+                        60,
+                        Map.of("total", 40L, "caller", 0L, "subject", 0L, "concurrency", 0L)));
     }
 }

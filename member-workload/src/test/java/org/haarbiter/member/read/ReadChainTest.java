@@ -26,15 +26,17 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ReadChainTest {
     private static final Account ANNA = new Account("wechat", "anna");
     private static final long ANY = Long.MAX_VALUE;
-    private static final ShardMap SHARDS = new ShardMap(
-            IntStream.range(0, ShardMap.BUCKETS).mapToObj(i -> new Shard("g" + i, "s")).toList());
+    private static final ShardMap SHARDS = new ShardMap(IntStream.range(0, ShardMap.BUCKETS)
+            .mapToObj(i -> new Shard("g" + i, "s"))
+            .toList());
     private static final String ACCOUNT_GROUP = SHARDS.ofAccount(ANNA).group();
 
     private final List<ReadResult> stored = new ArrayList<>();
     private final Set<String> down = new HashSet<>();
     private final Set<String> openBreakers = new HashSet<>();
     private final List<String> primaryQueries = new ArrayList<>();
-    private final ReadChain chain = new ReadChain(new ReadSettings(5_000, 600_000, List.of()), SHARDS, new InMemorySources());
+    private final ReadChain chain =
+            new ReadChain(new ReadSettings(5_000, 600_000, List.of()), SHARDS, new InMemorySources());
     private long outageMillis = ANY;
     private boolean locked;
 
@@ -120,7 +122,13 @@ class ReadChainTest {
 
     @Test
     void accountNameCannotImitateAnotherAccount() throws Exception {
-        store(Source.CACHE, 1, 2, 1, new Account("evil", "\"}," + MemberDocument.entry(ANNA)), new Account("wechat", "anna\"}"));
+        store(
+                Source.CACHE,
+                1,
+                2,
+                1,
+                new Account("evil", "\"}," + MemberDocument.entry(ANNA)),
+                new Account("wechat", "anna\"}"));
         assertThat(lookUp(ANY)).isEqualTo("none");
     }
 
@@ -129,13 +137,16 @@ class ReadChainTest {
     }
 
     private void store(Source source, long member, long version, long stalenessMillis, Account... accounts) {
-        stored.add(ReadResult.of(MemberDocument.of(new MemberProfile(member, version, List.of(accounts))), source, stalenessMillis));
+        stored.add(ReadResult.of(
+                MemberDocument.of(new MemberProfile(member, version, List.of(accounts))), source, stalenessMillis));
     }
 
     private String lookUp(long maxStalenessMillis) throws AccountLockedException {
         try {
             ReadResult found = chain.account("", ANNA, maxStalenessMillis);
-            return found == null ? "none" : found.member() + " " + found.source().label() + (found.degraded() ? " degraded" : "");
+            return found == null
+                    ? "none"
+                    : found.member() + " " + found.source().label() + (found.degraded() ? " degraded" : "");
         } catch (ShardException e) {
             return "unavailable";
         }
@@ -155,7 +166,10 @@ class ReadChainTest {
 
         @Override
         public @Nullable ReadResult member(Source source, String caller, long member) {
-            return in(source).filter(found -> found.member() == member).findAny().orElse(null);
+            return in(source)
+                    .filter(found -> found.member() == member)
+                    .findAny()
+                    .orElse(null);
         }
 
         @Override
@@ -165,7 +179,10 @@ class ReadChainTest {
 
         @Override
         public List<Long> candidates(Source source, String caller, Account account) {
-            return in(source).filter(found -> found.body().contains(account.name())).map(ReadResult::member).toList();
+            return in(source)
+                    .filter(found -> found.body().contains(account.name()))
+                    .map(ReadResult::member)
+                    .toList();
         }
 
         @Override

@@ -38,7 +38,8 @@ class MigrationSettingsTest {
     void rejectsMissingParameterAndPasswordInUrl() {
         assertThatThrownBy(() -> read(
                         "member-migration.yaml",
-                        text -> text.replace("/crm", "/crm?password=hunter2").replace("SET revision = :version", "SET revision = 1")))
+                        text -> text.replace("/crm", "/crm?password=hunter2")
+                                .replace("SET revision = :version", "SET revision = 1")))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContainingAll("update-version", "must be [:member :version]", "credentials-file")
                 .hasMessageNotContaining("hunter2");

@@ -15,7 +15,8 @@ class PrometheusIT {
     void shippedConfigurationIsValid() throws IOException {
         assertThat(ServerBinaries.run("promtool", "check", "rules", file("rules.yml")))
                 .contains("SUCCESS");
-        assertThat(ServerBinaries.run("promtool", "test", "rules", file("rules_test.yml"), file("member-rules_test.yml")))
+        assertThat(ServerBinaries.run(
+                        "promtool", "test", "rules", file("rules_test.yml"), file("member-rules_test.yml")))
                 .contains("SUCCESS");
         assertThat(ServerBinaries.run("promtool", "check", "config", file("prometheus.yml")))
                 .contains("SUCCESS");

@@ -13,7 +13,8 @@ final class AccountOwners {
     /** The member that has an account according to both shards; null if there is none. */
     static @Nullable Long memberOf(ShardStore shards, Account account) throws ShardException {
         Bindings.Owner owner = shards.bindings().owner(account);
-        return owner != null && shards.bindings().lookup(owner.member(), account).result() == Bindings.Result.BOUND
+        return owner != null
+                        && shards.bindings().lookup(owner.member(), account).result() == Bindings.Result.BOUND
                 ? owner.member()
                 : null;
     }

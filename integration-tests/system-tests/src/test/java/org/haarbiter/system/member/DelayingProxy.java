@@ -26,7 +26,8 @@ final class DelayingProxy implements AutoCloseable {
             while (true) {
                 Socket client = listener.accept();
                 spawn(() -> {
-                    try (client; Socket upstream = new Socket(server.host(), server.port())) {
+                    try (client;
+                            Socket upstream = new Socket(server.host(), server.port())) {
                         spawn(() -> copy(client, upstream, false));
                         return copy(upstream, client, true);
                     }

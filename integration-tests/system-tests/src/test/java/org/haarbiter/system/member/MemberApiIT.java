@@ -125,7 +125,8 @@ class MemberApiIT {
     }
 
     private static Path writeSettings(int marketingRate) throws IOException {
-        return Files.writeString(RESOURCES.workDir().resolve("member.yaml"), """
+        return Files.writeString(
+                RESOURCES.workDir().resolve("member.yaml"), """
                 listen: "%s"
                 credentials-file: credentials.yaml
                 retry-timeout-millis: 20000
@@ -178,9 +179,12 @@ class MemberApiIT {
 
     /** Checks the status, and that the description has this response with its headers and body. */
     private void assertDescribed(int status, HttpResponse<String> response) throws IOException {
-        assertThat(response.statusCode()).as("%s: %s", response, response.body()).isEqualTo(status);
+        assertThat(response.statusCode())
+                .as("%s: %s", response, response.body())
+                .isEqualTo(status);
         JsonNode operation = description.path("paths").properties().stream()
-                .filter(path -> response.uri().getRawPath().matches(path.getKey().replaceAll("\\{\\w+}", "[^/]+")))
+                .filter(path ->
+                        response.uri().getRawPath().matches(path.getKey().replaceAll("\\{\\w+}", "[^/]+")))
                 .findFirst()
                 .orElseThrow()
                 .getValue()
@@ -189,13 +193,19 @@ class MemberApiIT {
         JsonNode described = resolve(operation.path("responses").path(Integer.toString(status)));
         for (Map.Entry<String, JsonNode> header : described.path("headers").properties()) {
             if (resolve(header.getValue()).path("required").asBoolean()) {
-                assertThat(response.headers().firstValue(header.getKey())).as(header.getKey()).isPresent();
+                assertThat(response.headers().firstValue(header.getKey()))
+                        .as(header.getKey())
+                        .isPresent();
             }
         }
-        String type = response.headers().firstValue("Content-Type").orElseThrow().replaceFirst(";.*", "");
-        assertThat(described.path("content").has(type)).as("%s is described", response).isTrue();
+        String type =
+                response.headers().firstValue("Content-Type").orElseThrow().replaceFirst(";.*", "");
+        assertThat(described.path("content").has(type))
+                .as("%s is described", response)
+                .isTrue();
         if (type.equals("application/json")) {
-            ObjectNode schema = described.path("content").path(type).path("schema").deepCopy();
+            ObjectNode schema =
+                    described.path("content").path(type).path("schema").deepCopy();
             schema.set("components", description.path("components"));
             assertThat(JsonSchemaFactory.getInstance(SpecVersion.VersionFlag.V202012)
                             .getSchema(schema)
@@ -210,20 +220,26 @@ class MemberApiIT {
     void responsesMatchOpenApiDescription() throws IOException {
         String member = "/members/" + createMember(ORDERS, "same-key");
         String other = "/members/" + createMember(SUPPORT, "same-key");
-        assertThat(other).as("the token decides a key's scope, not the Caller header").isNotEqualTo(member);
+        assertThat(other)
+                .as("the token decides a key's scope, not the Caller header")
+                .isNotEqualTo(member);
         String account = "/accounts/wechat/anna";
         assertDescribed(200, send(ORDERS, "PUT", member + account, "bind-key").join());
         assertDescribed(409, send(ORDERS, "PUT", other + account).join());
         for (String path : List.of(member, account, "/livez", "/readyz", "/traffic", "/metrics", "/openapi.json")) {
             assertDescribed(200, get(path));
         }
-        assertDescribed(422, send(ORDERS, "DELETE", member + account, "bind-key").join());
+        assertDescribed(
+                422, send(ORDERS, "DELETE", member + account, "bind-key").join());
         assertDescribed(200, send(ORDERS, "DELETE", member + account).join());
-        for (String path : List.of(account, "/members/7", "/members?platform=wechat&limit=5", "/members?limit=5&platform=wechat")) {
+        for (String path : List.of(
+                account, "/members/7", "/members?platform=wechat&limit=5", "/members?limit=5&platform=wechat")) {
             assertDescribed(404, get(path));
         }
         // Its default value would raise an alert on every instance without a migration.
-        assertThat(get("/metrics").body()).contains("member_ready 1").doesNotContain("member_migration_state_confirmed 0");
+        assertThat(get("/metrics").body())
+                .contains("member_ready 1")
+                .doesNotContain("member_migration_state_confirmed 0");
         assertDescribed(400, get("/members/seven"));
         assertDescribed(401, send("unknown", "GET", member).join());
         assertDescribed(
@@ -231,7 +247,8 @@ class MemberApiIT {
                 Polling.await("a rejection", TIMEOUT)
                         .until(() -> send(MARKETING, "GET", member).join(), response -> response.statusCode() != 200));
         assertThat(checkedOperations).containsExactlyInAnyOrderElementsOf(description.findValuesAsText("operationId"));
-        assertThat(description.findParents("$ref")).allMatch(reference -> resolve(reference).isObject());
+        assertThat(description.findParents("$ref"))
+                .allMatch(reference -> resolve(reference).isObject());
     }
 
     @Test
@@ -296,11 +313,15 @@ class MemberApiIT {
     }
 
     private static CompletableFuture<Void> repeat(
-            Supplier<CompletableFuture<HttpResponse<String>>> request, Map<Integer, Integer> counts, AtomicBoolean running) {
-        return request.get().handle((response, failure) -> response == null ? NO_RESPONSE : response.statusCode()).thenCompose(status -> {
-            counts.merge(status, 1, Integer::sum);
-            return running.get() ? repeat(request, counts, running) : CompletableFuture.allOf();
-        });
+            Supplier<CompletableFuture<HttpResponse<String>>> request,
+            Map<Integer, Integer> counts,
+            AtomicBoolean running) {
+        return request.get()
+                .handle((response, failure) -> response == null ? NO_RESPONSE : response.statusCode())
+                .thenCompose(status -> {
+                    counts.merge(status, 1, Integer::sum);
+                    return running.get() ? repeat(request, counts, running) : CompletableFuture.allOf();
+                });
     }
 
     /** Changes only the addresses and the rate of the shipped file. One of its two instances is down. */
@@ -320,22 +341,36 @@ class MemberApiIT {
                 client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
                 %s}
                 """.formatted(shipped));
-        startProcess("nginx", ServerBinaries.onPath("nginx").toString(), "-p", directory.toAbsolutePath().toString(), "-c", "nginx.conf");
+        startProcess(
+                "nginx",
+                ServerBinaries.onPath("nginx").toString(),
+                "-p",
+                directory.toAbsolutePath().toString(),
+                "-c",
+                "nginx.conf");
         String local = "127.0.219.2";
         String remote = "127.0.220.2";
-        Polling.await("nginx", TIMEOUT).ignoreExceptions().until(() -> !getFrom(local, 8000, "/readyz").isEmpty());
+        Polling.await("nginx", TIMEOUT)
+                .ignoreExceptions()
+                .until(() -> !getFrom(local, 8000, "/readyz").isEmpty());
         for (int i = 0; i < 420; i++) {
             assertThat(getFrom(local, 8000, "/livez")).startsWith("HTTP/1.1 200");
         }
-        assertThat(getFrom(local, 9180, "/metrics")).startsWith("HTTP/1.1 200").endsWith("\nnginx_cross_centre_limit_reached 0\n");
+        assertThat(getFrom(local, 9180, "/metrics"))
+                .startsWith("HTTP/1.1 200")
+                .endsWith("\nnginx_cross_centre_limit_reached 0\n");
         assertThat(getFrom(remote, 8000, "/accounts/wechat/a%25b")).contains("no member is bound to wechat:a%b");
         List<String> responses = new ArrayList<>();
         for (int i = 0; i < 420; i++) {
             responses.add(getFrom(remote, 8000, "/livez"));
         }
         assertThat(responses.subList(0, 390)).allMatch(response -> response.startsWith("HTTP/1.1 200"));
-        assertThat(responses).anySatisfy(response -> assertThat(response).contains("HTTP/1.1 429", "Retry-After: 1", "\"rule\":\"centre\""));
-        assertThat(getFrom(local, 9180, "/metrics")).startsWith("HTTP/1.1 200").endsWith("\nnginx_cross_centre_limit_reached 1\n");
+        assertThat(responses)
+                .anySatisfy(response ->
+                        assertThat(response).contains("HTTP/1.1 429", "Retry-After: 1", "\"rule\":\"centre\""));
+        assertThat(getFrom(local, 9180, "/metrics"))
+                .startsWith("HTTP/1.1 200")
+                .endsWith("\nnginx_cross_centre_limit_reached 1\n");
         assertThat(getFrom(local, 8000, "/livez")).startsWith("HTTP/1.1 200");
         assertThat(getFrom(remote, 8000, "/readyz")).startsWith("HTTP/1.1 200");
     }
@@ -359,10 +394,14 @@ class MemberApiIT {
         try (Connection connection = primary.connectAsRoot();
                 Statement statement = connection.createStatement()) {
             statement.execute("LOCK TABLES member_0.member WRITE");
-            responses = Stream.generate(() -> send(SUPPORT, "POST", "/members")).limit(20).toList();
-            Polling.await("20 requests in progress", TIMEOUT).until(() -> traffic(SUPPORT).admitted() == admitted + 20);
+            responses = Stream.generate(() -> send(SUPPORT, "POST", "/members"))
+                    .limit(20)
+                    .toList();
+            Polling.await("20 requests in progress", TIMEOUT)
+                    .until(() -> traffic(SUPPORT).admitted() == admitted + 20);
             service.terminate();
-            Polling.await("new requests to be rejected", TIMEOUT).until(() -> get("/members").statusCode() == 503);
+            Polling.await("new requests to be rejected", TIMEOUT)
+                    .until(() -> get("/members").statusCode() == 503);
             assertDescribed(503, get("/readyz"));
             assertDescribed(200, get("/livez"));
             assertThat(responses).noneMatch(CompletableFuture::isDone);

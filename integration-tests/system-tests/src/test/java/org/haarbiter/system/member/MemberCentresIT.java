@@ -24,8 +24,8 @@ class MemberCentresIT {
         RootPrivileges.assumeNetworkNamespaces();
         Path workDir = WorkDirectories.create("ha-arbiter-member-centres-");
         System.out.println("logs are kept in " + workDir + " if this fails");
-        try (MemberFleet fleet = new MemberFleet(
-                workDir, TestClusterSpec.Layout.SITES, MemberFleet.Stores.TWO_CENTRES, part -> {})) {
+        try (MemberFleet fleet =
+                new MemberFleet(workDir, TestClusterSpec.Layout.SITES, MemberFleet.Stores.TWO_CENTRES, part -> {})) {
             fleet.warmUp();
             MemberSiteLoss.Result loss =
                     MemberSiteLoss.run(fleet, workDir.resolve("ledger").toString(), System.out::println);

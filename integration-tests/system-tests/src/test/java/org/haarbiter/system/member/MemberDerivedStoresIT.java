@@ -134,7 +134,8 @@ class MemberDerivedStoresIT {
                         .mapToObj(id -> "(" + id + ", 1, 'token', NOW() - INTERVAL 30 DAY)")
                         .collect(Collectors.joining(",")));
 
-        redis = new RedisServer(spec("redis", 21_810, redisTls(21_811, "user member on >member-test ~* +@all -@dangerous")));
+        redis = new RedisServer(
+                spec("redis", 21_810, redisTls(21_811, "user member on >member-test ~* +@all -@dangerous")));
         servers.push(redis);
         redis.start();
         redis.awaitReady(TIMEOUT);
@@ -202,12 +203,13 @@ class MemberDerivedStoresIT {
         try (Jedis root = redis.connect(TestAccount.ROOT)) {
             root.flushAll();
         }
-        await("a late fill has no freshness, and an old message creates no entry").untilAsserted(() -> {
-            cache().put(List.of(new MemberDocument("2", 1, "{}")));
-            cache().replay(List.of(new MemberDocument("99", 1, "{}")));
-            assertThat(requireNonNull(cached(2)).stalenessMillis()).isEqualTo(Long.MAX_VALUE);
-            assertThat(cached(99)).isNull();
-        });
+        await("a late fill has no freshness, and an old message creates no entry")
+                .untilAsserted(() -> {
+                    cache().put(List.of(new MemberDocument("2", 1, "{}")));
+                    cache().replay(List.of(new MemberDocument("99", 1, "{}")));
+                    assertThat(requireNonNull(cached(2)).stalenessMillis()).isEqualTo(Long.MAX_VALUE);
+                    assertThat(cached(99)).isNull();
+                });
         startRelay(Map.of());
         await("the late fill is dropped").until(() -> cached(2) == null);
     }
@@ -272,8 +274,10 @@ class MemberDerivedStoresIT {
         search("PUT", "/_snapshot/backup", "{\"type\": \"fs\", \"settings\": {\"location\": \"backup\"}}");
         search("PUT", "/members-1/_doc/50", "{\"member\": \"50\", \"version\": 1}");
         search("PUT", "/_snapshot/backup/old?wait_for_completion=true", "{\"indices\": \"members-1\"}");
-        SearchClient client = new SearchClient(settings, requireNonNull(settings.stores().search()));
-        Callable<Long> synced = () -> requireNonNull(client.get("test", "50", shard())).syncedMillis();
+        SearchClient client =
+                new SearchClient(settings, requireNonNull(settings.stores().search()));
+        Callable<Long> synced =
+                () -> requireNonNull(client.get("test", "50", shard())).syncedMillis();
         OutboxRelay relay = startRelay(Map.of());
         await("the new index is filled").until(synced, millis -> millis > 0);
         assertThat(indexed()).isEqualTo(MEMBERS);
@@ -290,7 +294,8 @@ class MemberDerivedStoresIT {
         search("PUT", "/members-1/_doc/50", "{\"member\": \"50\", \"version\": 1}");
         search("PUT", "/_cluster/settings", "{\"transient\": {\"action.auto_create_index\": null}}");
         await("the auto-created index is filled").until(() -> indexed() == MEMBERS);
-        assertThat(search("GET", "/members/_mapping", "").findValuesAsText("dynamic")).containsExactly("strict");
+        assertThat(search("GET", "/members/_mapping", "").findValuesAsText("dynamic"))
+                .containsExactly("strict");
     }
 
     @Test
@@ -311,8 +316,10 @@ class MemberDerivedStoresIT {
         consumers.close();
         change(4);
         startConsumer(new MessageStream());
-        await("a checkpoint in the recreated topic").until(() -> checkpoint("app-1").equals("0 of 0"));
-        assertThat(search("GET", "/members-1/_doc/4", "").path("_version").asLong()).isEqualTo(2);
+        await("a checkpoint in the recreated topic")
+                .until(() -> checkpoint("app-1").equals("0 of 0"));
+        assertThat(search("GET", "/members-1/_doc/4", "").path("_version").asLong())
+                .isEqualTo(2);
     }
 
     @Test
@@ -333,7 +340,8 @@ class MemberDerivedStoresIT {
                 initAuthenticationUser={"username": "member", "password": "member-test"}
                 """);
         openEmptyIndex();
-        await("the broker starts").untilAsserted(() -> assertThat(broker.logTail()).contains("boot success"));
+        await("the broker starts")
+                .untilAsserted(() -> assertThat(broker.logTail()).contains("boot success"));
         await("the topic is created").untilAsserted(() -> createSchema(STREAMS));
         for (String wrong : List.of(STREAMS.replace("login", "wrong"), STREAMS.replace("servers-ca", "other-ca"))) {
             CommandOutput result =
@@ -348,13 +356,15 @@ class MemberDerivedStoresIT {
         startProcess("serve", member(both, "serve"));
         ChildProcess consumer = startProcess("consume", member(both, "consume", "--listen", "127.0.0.1:21881"));
         await("the message is consumed")
-                .untilAsserted(() -> assertThat(search("GET", "/ha-checkpoint/_search", "").at("/hits/hits"))
+                .untilAsserted(() -> assertThat(
+                                search("GET", "/ha-checkpoint/_search", "").at("/hits/hits"))
                         .as(consumer.logTail())
                         .anyMatch(hit -> hit.path("_id").asText().startsWith("stream-north/members-")
                                 && hit.at("/_source/position").asLong() > 0));
         await("the other stream's checkpoint is renewed")
                 .until(() -> checkpoint("stream-south%2Fmembers-a-0").equals("5 of 5"));
-        try (InputStream metrics = URI.create("http://127.0.0.1:21881/metrics").toURL().openStream()) {
+        try (InputStream metrics =
+                URI.create("http://127.0.0.1:21881/metrics").toURL().openStream()) {
             assertThat(new String(metrics.readAllBytes(), StandardCharsets.UTF_8))
                     .contains("member_consumer_lag_seconds{store=\"search-north\",stream=\"stream-south\"");
         }
@@ -381,7 +391,9 @@ class MemberDerivedStoresIT {
     }
 
     private static ConditionFactory await(String description) {
-        return Polling.await(description, TIMEOUT).pollInterval(Duration.ofMillis(100)).ignoreExceptions();
+        return Polling.await(description, TIMEOUT)
+                .pollInterval(Duration.ofMillis(100))
+                .ignoreExceptions();
     }
 
     private <T extends AutoCloseable> T register(T resource) {
@@ -414,7 +426,8 @@ class MemberDerivedStoresIT {
     }
 
     private List<String> member(String yaml, String... arguments) throws IOException {
-        List<String> command = new ArrayList<>(List.of(Checkout.launcher("member"), "--config", config(yaml).toString()));
+        List<String> command = new ArrayList<>(
+                List.of(Checkout.launcher("member"), "--config", config(yaml).toString()));
         command.addAll(List.of(arguments));
         return command;
     }
@@ -448,7 +461,8 @@ class MemberDerivedStoresIT {
                         ServerBinaries.rocketMq() + "/*",
                         "org.apache.rocketmq." + main,
                         "-c",
-                        Files.writeString(workDir.resolve(main + ".conf"), configuration).toString()));
+                        Files.writeString(workDir.resolve(main + ".conf"), configuration)
+                                .toString()));
     }
 
     private void open(String yaml) throws IOException {

@@ -78,7 +78,8 @@ class MemberMigrationStepsIT {
 
     private record Sent(String request, String key, String response) {}
 
-    private final HttpClient client = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final HttpClient client =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final List<Sent> history = new CopyOnWriteArrayList<>();
     private Path config;
     private Path plainConfig;
@@ -93,10 +94,12 @@ class MemberMigrationStepsIT {
         Path workDir = SHARED.workDir();
         legacy = SHARED.add(new LegacyFixture(workDir, 100));
         legacy.addUntidyData();
-        ReplicatedGroup<SqlServer> group = SHARED.add(ReplicatedGroup.mysql(workDir, List.of(new HostPort("127.0.213.1", 24_316))));
+        ReplicatedGroup<SqlServer> group =
+                SHARED.add(ReplicatedGroup.mysql(workDir, List.of(new HostPort("127.0.213.1", 24_316))));
         group.enableWritesManually();
         mysql = group.primary();
-        mysql.executeAsRoot("CREATE USER member IDENTIFIED BY 'secret-legacy'", "GRANT ALL ON `member\\_%`.* TO member");
+        mysql.executeAsRoot(
+                "CREATE USER member IDENTIFIED BY 'secret-legacy'", "GRANT ALL ON `member\\_%`.* TO member");
         // No cache listens there, so its entries stay in the outbox.
         String plain = """
                 listen: "%s"
@@ -115,7 +118,13 @@ class MemberMigrationStepsIT {
         service = SHARED.add(new ChildProcess(
                 "member",
                 Host.local(),
-                List.of("env", "HA_ARBITER_JAVA_OPTIONS=-XX:TieredStopAtLevel=1", Checkout.launcher("member"), "--config", config.toString(), "serve"),
+                List.of(
+                        "env",
+                        "HA_ARBITER_JAVA_OPTIONS=-XX:TieredStopAtLevel=1",
+                        Checkout.launcher("member"),
+                        "--config",
+                        config.toString(),
+                        "serve"),
                 workDir.resolve("member.log")));
         service.start();
     }
@@ -137,10 +146,15 @@ class MemberMigrationStepsIT {
         SHARED.<AutoCloseable>add(threads::shutdownNow);
         List<CompletableFuture<Integer>> race = IntStream.range(50, 58)
                 .mapToObj(id -> CompletableFuture.supplyAsync(
-                        () -> send("PUT /members/" + id + "/accounts/race/x", "race-key").statusCode(), threads))
+                        () -> send("PUT /members/" + id + "/accounts/race/x", "race-key")
+                                .statusCode(),
+                        threads))
                 .toList();
-        assertThat(race.stream().map(CompletableFuture::join)).containsOnlyOnce(200).containsOnly(200, 409);
-        assertThat(send("PUT /members/50/accounts/race/y", "race-key").statusCode()).isEqualTo(422);
+        assertThat(race.stream().map(CompletableFuture::join))
+                .containsOnlyOnce(200)
+                .containsOnly(200, 409);
+        assertThat(send("PUT /members/50/accounts/race/y", "race-key").statusCode())
+                .isEqualTo(422);
 
         try (ShardStore unaware = new ShardStore(MemberSettings.read(plainConfig), 60_000)) {
             assertThatThrownBy(() -> unaware.members().create(1, "x")).hasMessageContaining("migration");
@@ -156,13 +170,22 @@ class MemberMigrationStepsIT {
         assertThat(run(config, "migrate scan")).isZero();
         assertThat(findings().keySet())
                 .containsExactlyInAnyOrder(
-                        "similar-name 1 anna", "similar-name 2 Anna", "invalid-name 3 bob  ", "similar-name 3 bob  ",
-                        "invalid-name 4 car/la", "same-platform 5 dora", "same-platform 5 dora-old", "shared-account 6 emil",
-                        "shared-account 7 emil", "invalid-name 8 ", "similar-name 9 bob");
+                        "similar-name 1 anna",
+                        "similar-name 2 Anna",
+                        "invalid-name 3 bob  ",
+                        "similar-name 3 bob  ",
+                        "invalid-name 4 car/la",
+                        "same-platform 5 dora",
+                        "same-platform 5 dora-old",
+                        "shared-account 6 emil",
+                        "shared-account 7 emil",
+                        "invalid-name 8 ",
+                        "similar-name 9 bob");
         migrate("next", "pause");
         assertRejected("next");
         migrate("resume", "next");
-        assertThat(shards.outbox().pending(settings.shards().ofMember(99), "cache-north", -1, 200)).contains(new MemberVersion(99, 1));
+        assertThat(shards.outbox().pending(settings.shards().ofMember(99), "cache-north", -1, 200))
+                .contains(new MemberVersion(99, 1));
 
         Map<String, Long> ids = findings();
         assertRejected(
@@ -189,7 +212,9 @@ class MemberMigrationStepsIT {
     void comparisonFindsUnloggedChanges() throws Exception {
         assertPhase(MigrationPhase.COPY);
         legacy.server().execute("UPDATE login SET login_name = 'edited' WHERE login_name = 'wx21'");
-        shards.executeUnchecked(settings.shards().ofAccount(new Account("wechat", "wx22")), "DELETE FROM {}.owner WHERE account='wx22'");
+        shards.executeUnchecked(
+                settings.shards().ofAccount(new Account("wechat", "wx22")),
+                "DELETE FROM {}.owner WHERE account='wx22'");
         assertThat(shards.members().create(5_000_000_000L, "stray")).isOne();
         migrate("next");
         assertThat(findings()).containsOnlyKeys("difference 21 ", "difference 22 ", "difference 5000000000 ");
@@ -197,12 +222,16 @@ class MemberMigrationStepsIT {
         migrate("resolve --all difference --keep", "next --percent 100");
 
         Polling.await("the shards serve reads", TIMEOUT)
-                .until(() -> get("/accounts/wechat/edited").headers().firstValue("Source"), Optional.of("shard")::equals);
+                .until(
+                        () -> get("/accounts/wechat/edited").headers().firstValue("Source"),
+                        Optional.of("shard")::equals);
         legacy.server().execute("UPDATE login SET login_name = 'late' WHERE login_name = 'wx23'");
-        Polling.await("a shifted read reports the difference", TIMEOUT).pollInterval(Duration.ofMillis(200)).until(() -> {
-            assertThat(get("/members/23").body()).contains("late");
-            return findings().containsKey("difference 23 ");
-        });
+        Polling.await("a shifted read reports the difference", TIMEOUT)
+                .pollInterval(Duration.ofMillis(200))
+                .until(() -> {
+                    assertThat(get("/members/23").body()).contains("late");
+                    return findings().containsKey("difference 23 ");
+                });
         assertRejected("next");
         migrate("resolve --all difference --keep");
     }
@@ -229,8 +258,10 @@ class MemberMigrationStepsIT {
         assertPhase(MigrationPhase.SHIFT_READS);
         MigrationState hold = shards.migrationMetadata().state().next();
         assertThat(shards.migrationMetadata().append(hold, "test")).isTrue();
-        assertThat(shards.migrationMetadata().append(hold, "a concurrent command")).isFalse();
-        Polling.await("writes are held", TIMEOUT).until(() -> sendOnce("POST /members", "same-key").body().contains("held"));
+        assertThat(shards.migrationMetadata().append(hold, "a concurrent command"))
+                .isFalse();
+        Polling.await("writes are held", TIMEOUT)
+                .until(() -> sendOnce("POST /members", "same-key").body().contains("held"));
         assertThat(get("/members/12").statusCode()).isEqualTo(200);
 
         write("PUT /members/12/accounts/mail/held", 200);
@@ -243,8 +274,10 @@ class MemberMigrationStepsIT {
     void requestFrozenAcrossCutOverIsFenced() throws Exception {
         assertPhase(MigrationPhase.SHIFT_READS);
         Account contested = new Account("mail", "contested");
-        Path patient = Files.writeString(config.resolveSibling("patient.yaml"), Files.readString(config) + "retry-timeout-millis: 60000\n");
-        MemberWriter direct = new ShardWriter(shards.members(), new Bindings(shards.bindings(), MemberServer::logUnfinished));
+        Path patient = Files.writeString(
+                config.resolveSibling("patient.yaml"), Files.readString(config) + "retry-timeout-millis: 60000\n");
+        MemberWriter direct =
+                new ShardWriter(shards.members(), new Bindings(shards.bindings(), MemberServer::logUnfinished));
         try (MigrationRouter instance = new MigrationRouter(MemberSettings.read(patient), shards, direct, id -> {});
                 Connection blocker = legacy.server().connect();
                 Statement statement = blocker.createStatement()) {
@@ -253,7 +286,10 @@ class MemberMigrationStepsIT {
             statement.execute("SELECT 1 FROM migration_lock WHERE slot < 256 FOR UPDATE");
             FutureTask<BindResponse> frozen = new FutureTask<>(() -> instance.bind(31, contested, "frozen"));
             DaemonThreads.create("frozen-request", frozen).start();
-            Polling.await("the request waits", TIMEOUT).until(() -> statement.executeQuery("SELECT 1 FROM pg_locks WHERE NOT granted").next());
+            Polling.await("the request waits", TIMEOUT)
+                    .until(() -> statement
+                            .executeQuery("SELECT 1 FROM pg_locks WHERE NOT granted")
+                            .next());
             service.freeze();
             migrate("next");
             // Bypass the change log, so that only the fence can keep the legacy database from granting the account.
@@ -274,9 +310,15 @@ class MemberMigrationStepsIT {
     @Order(7)
     void rollbackKeepsWritesMadeWhileLegacyDatabaseWasDown() throws Exception {
         assertPhase(MigrationPhase.CUT_OVER);
-        legacy.server().execute("CREATE UNIQUE INDEX ON login (provider, login_name)", "ALTER TABLE login ADD CHECK (login_name <> 'forbidden')");
+        legacy.server()
+                .execute(
+                        "CREATE UNIQUE INDEX ON login (provider, login_name)",
+                        "ALTER TABLE login ADD CHECK (login_name <> 'forbidden')");
         legacy.server().crash();
-        String created = new ObjectMapper().readTree(write("POST /members", 200)).path("member").asText();
+        String created = new ObjectMapper()
+                .readTree(write("POST /members", 200))
+                .path("member")
+                .asText();
         write("PUT /members/" + created + "/accounts/mail/new", 200);
         write("PUT /members/40/accounts/wechat/wx43", 409);
         for (int id = 41; id <= 43; id++) {
@@ -295,10 +337,15 @@ class MemberMigrationStepsIT {
         try (MigrationShards frozen = shards.openMigrationShards()) {
             MemberWriter writer = frozen.writer(before.epoch());
             assertThatThrownBy(() -> writer.create(777, "late")).isInstanceOf(StaleEpochException.class);
-            assertThatThrownBy(() -> writer.bind(45, new Account("mail", "late"), "late")).isInstanceOf(StaleEpochException.class);
-            assertThatThrownBy(() -> writer.unbind(45, new Account("wechat", "wx45"), "late")).isInstanceOf(StaleEpochException.class);
-            assertThatThrownBy(() -> frozen.store(before, List.of(new MemberProfile(45, 9, List.of())), List.of())).isInstanceOf(StaleEpochException.class);
-            assertThat(frozen.read(List.of(45L, 777L))).extracting(MemberProfile::version).containsExactly(1L);
+            assertThatThrownBy(() -> writer.bind(45, new Account("mail", "late"), "late"))
+                    .isInstanceOf(StaleEpochException.class);
+            assertThatThrownBy(() -> writer.unbind(45, new Account("wechat", "wx45"), "late"))
+                    .isInstanceOf(StaleEpochException.class);
+            assertThatThrownBy(() -> frozen.store(before, List.of(new MemberProfile(45, 9, List.of())), List.of()))
+                    .isInstanceOf(StaleEpochException.class);
+            assertThat(frozen.read(List.of(45L, 777L)))
+                    .extracting(MemberProfile::version)
+                    .containsExactly(1L);
         }
         migrate("back", "back", "back", "back");
         assertRejected("back");
@@ -326,34 +373,45 @@ class MemberMigrationStepsIT {
     }
 
     private void assertPhase(MigrationPhase phase) throws ShardException {
-        assertThat(shards.migrationMetadata().state().phase()).as("the phase after the previous test").isEqualTo(phase);
+        assertThat(shards.migrationMetadata().state().phase())
+                .as("the phase after the previous test")
+                .isEqualTo(phase);
     }
 
     private void assertRetriesAreStable() {
-        history.forEach(sent -> assertThat(send(sent.request(), sent.key()).body()).as(sent.request()).isEqualTo(sent.response()));
+        history.forEach(sent -> assertThat(send(sent.request(), sent.key()).body())
+                .as(sent.request())
+                .isEqualTo(sent.response()));
     }
 
     private Map<String, Long> findings() throws ShardException {
         return shards.migrationMetadata().openFindings(0, 100).stream()
                 .collect(Collectors.toMap(
-                        open -> open.finding().kind() + " " + open.finding().member() + " " + open.finding().account().name(),
+                        open -> open.finding().kind() + " " + open.finding().member() + " "
+                                + open.finding().account().name(),
                         OpenFinding::id));
     }
 
     private static int run(Path file, String command) {
-        return MemberMain.execute(Stream.concat(Stream.of("--config", file.toString()), Stream.of(command.split(" ", -1))).toArray(String[]::new));
+        return MemberMain.execute(
+                Stream.concat(Stream.of("--config", file.toString()), Stream.of(command.split(" ", -1)))
+                        .toArray(String[]::new));
     }
 
     private void migrate(String... commands) {
         for (String command : commands) {
-            assertThat(run(config, "migrate " + command + " --reason test")).as(command).isZero();
+            assertThat(run(config, "migrate " + command + " --reason test"))
+                    .as(command)
+                    .isZero();
         }
     }
 
     private void assertRejected(String... commands) throws ShardException {
         MigrationState before = shards.migrationMetadata().state();
         for (String command : commands) {
-            assertThat(run(config, "migrate " + command + " --reason test")).as(command).isEqualTo(REJECTED);
+            assertThat(run(config, "migrate " + command + " --reason test"))
+                    .as(command)
+                    .isEqualTo(REJECTED);
         }
         assertThat(shards.migrationMetadata().state()).isEqualTo(before);
     }

@@ -59,7 +59,8 @@ class MemberReadsIT {
     private static final String MAX_STALENESS = "Max-Staleness-Millis";
     private static final int MEMBERS = 30;
 
-    private final HttpClient client = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final HttpClient client =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final Deque<AutoCloseable> resources = new ArrayDeque<>();
     private final List<DelayingProxy> proxies = new ArrayList<>();
 
@@ -147,7 +148,9 @@ class MemberReadsIT {
                 long age = (System.nanoTime() - unboundNanos) / 1_000_000;
                 HttpResponse<String> response = get(account);
                 if (response.body().contains(former)) {
-                    assertThat(response.headers().firstValueAsLong("Staleness-Millis").orElseThrow())
+                    assertThat(response.headers()
+                                    .firstValueAsLong("Staleness-Millis")
+                                    .orElseThrow())
                             .isGreaterThanOrEqualTo(age)
                             .isLessThanOrEqualTo(isDegraded(response) ? 600_000 : 3_000);
                 }
@@ -160,9 +163,10 @@ class MemberReadsIT {
         }
         await("the cache is used again").until(() -> source(get(account)).equals("cache"));
         assertThat(get(account).body()).contains(next);
-        mysql.get(0).executeAsRoot(
-                "UPDATE member_a_0.owner SET settled=2 WHERE platform='rebound'",
-                "UPDATE member_b_0.owner SET settled=2 WHERE platform='rebound'");
+        mysql.get(0)
+                .executeAsRoot(
+                        "UPDATE member_a_0.owner SET settled=2 WHERE platform='rebound'",
+                        "UPDATE member_b_0.owner SET settled=2 WHERE platform='rebound'");
         await("the audit's lock overrides the cache").until(() -> get(account).statusCode() == 409);
     }
 
@@ -182,8 +186,10 @@ class MemberReadsIT {
             cluster.awaitReady(TIMEOUT.multipliedBy(3));
             cluster.liftStartFence(TIMEOUT);
             serve(PRIMARIES + SEARCH);
-            await("all members are indexed").until(() -> metric("member_backfill_pending_shards") == 0
-                    && expected.values().stream().allMatch(get("/members?platform=login").body()::contains));
+            await("all members are indexed")
+                    .until(() -> metric("member_backfill_pending_shards") == 0
+                            && expected.values().stream()
+                                    .allMatch(get("/members?platform=login").body()::contains));
             assertReadsSurviveLossOfGroup();
             awaitAllFrom("shard");
             primaryA.delay(300);
@@ -203,14 +209,19 @@ class MemberReadsIT {
     private void assertReadsSurviveLossOfGroup() throws Exception {
         primaryB.disconnect();
         HttpResponse<String> degraded = await("the outage outlasts the normal bound")
-                .until(() -> readAll().stream().filter(MemberReadsIT::isDegraded).findAny(), Optional::isPresent)
+                .until(
+                        () -> readAll().stream()
+                                .filter(MemberReadsIT::isDegraded)
+                                .findAny(),
+                        Optional::isPresent)
                 .orElseThrow();
         assertThat(readAll()).hasSize(2 * MEMBERS);
         String path = degraded.uri().getPath();
         assertThat(get(path, MAX_STALENESS, "3000").statusCode()).isEqualTo(503);
         assertThat(get(path, MAX_STALENESS, "0").statusCode()).isEqualTo(503);
         primaryB.restore();
-        await("the group is used again").until(() -> source(get(path, MAX_STALENESS, "0")).equals("shard"));
+        await("the group is used again")
+                .until(() -> source(get(path, MAX_STALENESS, "0")).equals("shard"));
     }
 
     /** Reads for three seconds, and then counts the sources of further reads. */
@@ -222,7 +233,9 @@ class MemberReadsIT {
         }
         List<HttpResponse<String>> responses = readAll();
         responses.addAll(readAll());
-        long count = responses.stream().filter(response -> source(response).equals(next)).count();
+        long count = responses.stream()
+                .filter(response -> source(response).equals(next))
+                .count();
         System.out.printf("MEMBER: slow %s: %d of %d reads from %s after 3 s%n", slow, count, responses.size(), next);
         assertThat(100 * count).isGreaterThanOrEqualTo(95L * responses.size());
     }
@@ -249,7 +262,8 @@ class MemberReadsIT {
     }
 
     private void serve(String yaml) throws Exception {
-        assertThat(MemberMain.execute("--config", stack.configure(yaml).toString(), "schema")).isZero();
+        assertThat(MemberMain.execute("--config", stack.configure(yaml).toString(), "schema"))
+                .isZero();
         service = stack.serve(Checkout.launcher("member"));
         for (int i = expected.size() / 2; i < MEMBERS; i++) {
             String member = write("POST", "/members", "create-member-" + i);
@@ -279,18 +293,28 @@ class MemberReadsIT {
     }
 
     private HttpResponse<String> send(String method, String path, String... headers) throws Exception {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://" + UnmanagedMemberStack.SERVICE + path))
+        HttpRequest.Builder request = HttpRequest.newBuilder(
+                        URI.create("http://" + UnmanagedMemberStack.SERVICE + path))
                 .method(method, HttpRequest.BodyPublishers.noBody());
-        return client.send((headers.length == 0 ? request : request.headers(headers)).build(), HttpResponse.BodyHandlers.ofString());
+        return client.send(
+                (headers.length == 0 ? request : request.headers(headers)).build(),
+                HttpResponse.BodyHandlers.ofString());
     }
 
     private double metric(String prefix) throws Exception {
-        String line = get("/metrics").body().lines().filter(text -> text.startsWith(prefix)).findFirst().orElseThrow();
+        String line = get("/metrics")
+                .body()
+                .lines()
+                .filter(text -> text.startsWith(prefix))
+                .findFirst()
+                .orElseThrow();
         return Double.parseDouble(line.substring(line.lastIndexOf(' ')));
     }
 
     private static String source(HttpResponse<String> response) {
-        return response.statusCode() == 200 ? response.headers().firstValue("Source").orElseThrow() : "none";
+        return response.statusCode() == 200
+                ? response.headers().firstValue("Source").orElseThrow()
+                : "none";
     }
 
     private static boolean isDegraded(HttpResponse<String> response) {

@@ -182,7 +182,9 @@ class MemberShardsIT {
         verifyAuditFindsCorruption(withoutStores, shards, bindings);
         verifyAnomalyReport(withoutStores, shards, bindings);
         verifyRecoveredGroupIsUsedAgain(
-                MemberSettings.read(Files.writeString(plainFile, Files.readString(plainFile).replace(":18083", ":18084"))), primary);
+                MemberSettings.read(
+                        Files.writeString(plainFile, Files.readString(plainFile).replace(":18083", ":18084"))),
+                primary);
         verifyBucketChangeIsRejected(primary);
     }
 
@@ -195,8 +197,10 @@ class MemberShardsIT {
     }
 
     private void verifyAnomalyReport(MemberSettings settings, ShardStore shards, Bindings bindings) throws Exception {
-        ConsistencyAudit audit = new ConsistencyAudit(settings, shards, bindings, register(new DerivedStores(settings)));
-        Callable<List<Anomaly>> anomalies = () -> runAudit(settings, audit, false).anomalies();
+        ConsistencyAudit audit =
+                new ConsistencyAudit(settings, shards, bindings, register(new DerivedStores(settings)));
+        Callable<List<Anomaly>> anomalies =
+                () -> runAudit(settings, audit, false).anomalies();
         Account reusedAccount = new Account("wanders", "dora");
         for (long member = 100; member <= 102; member++) {
             assertThat(shards.members().create(member, "m" + member)).isEqualTo(1);
@@ -219,9 +223,7 @@ class MemberShardsIT {
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
                 "UPDATE {}.former_member SET at=at - INTERVAL 31 DAY WHERE member_id=100");
-        assertThat(anomalies.call())
-                .extracting(Anomaly::kind)
-                .containsExactly(Anomaly.Kind.TOO_MANY_ACCOUNTS);
+        assertThat(anomalies.call()).extracting(Anomaly::kind).containsExactly(Anomaly.Kind.TOO_MANY_ACCOUNTS);
 
         assertThat(shards.bindings().reserve(reusedAccount, 102, "dies").settled())
                 .isFalse();
@@ -229,9 +231,7 @@ class MemberShardsIT {
         shards.executeUnchecked(
                 settings.shards().ofAccount(reusedAccount),
                 "UPDATE {}.owner SET reserved_at=reserved_at - INTERVAL 61 MINUTE WHERE token='dies'");
-        assertThat(anomalies.call())
-                .extracting(Anomaly::kind)
-                .contains(Anomaly.Kind.STALE_RESERVATION);
+        assertThat(anomalies.call()).extracting(Anomaly::kind).contains(Anomaly.Kind.STALE_RESERVATION);
     }
 
     private void verifyAuditFindsCorruption(MemberSettings settings, ShardStore shards, Bindings bindings)
@@ -360,7 +360,8 @@ class MemberShardsIT {
         ChildProcess second = startService(18_082);
         await(
                 "the second process repairs the missing owner",
-                () -> !primary.queryAsRoot("SELECT COUNT(*) FROM " + settings.shards().ofAccount(BERTA).schema()
+                () -> !primary.queryAsRoot("SELECT COUNT(*) FROM "
+                                + settings.shards().ofAccount(BERTA).schema()
                                 + ".finding WHERE kind='missing-owner' AND repaired")
                         .equals("0"));
         assertThat(AccountOwners.memberOf(shards, BERTA)).isEqualTo(1);
@@ -382,7 +383,10 @@ class MemberShardsIT {
 
     private static void await(String description, Callable<Boolean> condition) throws Exception {
         // A query as root is not retried, and can time out on a busy machine.
-        Polling.await(description, TIMEOUT).ignoreExceptionsInstanceOf(SQLException.class).pollInterval(Duration.ofMillis(100)).until(condition);
+        Polling.await(description, TIMEOUT)
+                .ignoreExceptionsInstanceOf(SQLException.class)
+                .pollInterval(Duration.ofMillis(100))
+                .until(condition);
     }
 
     /** All groups share the service's threads, connections and concurrency slots. */
@@ -409,8 +413,13 @@ class MemberShardsIT {
             }
             await(
                     "most requests for the unresponsive group are rejected",
-                    () -> stalledRequests.stream().filter(request -> !request.isDone()).count() < CONCURRENT_REQUESTS / 4);
-            await("the other group serves a request", () -> unbind(url, healthyMember).join() == 200);
+                    () -> stalledRequests.stream()
+                                    .filter(request -> !request.isDone())
+                                    .count()
+                            < CONCURRENT_REQUESTS / 4);
+            await(
+                    "the other group serves a request",
+                    () -> unbind(url, healthyMember).join() == 200);
             // A burst may also exceed the caller's limit of concurrent requests.
             assertThat(stalledRequests)
                     .extracting(request -> request.getNow(NO_RESPONSE))

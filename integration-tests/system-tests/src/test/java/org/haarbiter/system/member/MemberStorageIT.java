@@ -70,7 +70,8 @@ class MemberStorageIT {
         ReplicatedGroup<SqlServer> group = SHARED.add(ReplicatedGroup.mysql(SHARED.workDir(), List.of(ADDRESS)));
         group.enableWritesManually();
         server = group.primary();
-        server.executeAsRoot("CREATE USER 'member'@'%' IDENTIFIED BY 'x'", "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
+        server.executeAsRoot(
+                "CREATE USER 'member'@'%' IDENTIFIED BY 'x'", "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
         Files.setPosixFilePermissions(
                 Files.writeString(SHARED.workDir().resolve("credentials.yaml"), "user: member\npassword: x\n"),
                 PosixFilePermissions.fromString("rw-------"));
@@ -80,10 +81,13 @@ class MemberStorageIT {
     void callersWithOneKeyGetDifferentMembers() throws Exception {
         create("callers", "").serve();
         String first = send("orders", "POST", "/members", "same").join();
-        assertThat(send("marketing", "POST", "/members", "same").join()).startsWith("200").isNotEqualTo(first);
+        assertThat(send("marketing", "POST", "/members", "same").join())
+                .startsWith("200")
+                .isNotEqualTo(first);
         String member = first.replaceAll(".*\"member\":\"(\\d+)\".*", "$1");
         for (String caller : List.of("orders", "marketing")) {
-            assertThat(send(caller, "PUT", "/members/" + member + "/accounts/" + caller + "/anna", "bind").join())
+            assertThat(send(caller, "PUT", "/members/" + member + "/accounts/" + caller + "/anna", "bind")
+                            .join())
                     .startsWith("200");
         }
         assertThat(send("orders", "POST", "/members", "same").join()).isEqualTo(first);
@@ -116,7 +120,9 @@ class MemberStorageIT {
         assertThat(requests.call()).isEqualTo(responses);
         assertThat(write("PUT", 3, "p/anna", "rebound")).startsWith("200");
         assertThat(requests.call()).isEqualTo(responses);
-        assertThat(server().queryAsRoot("SELECT GROUP_CONCAT(member_id, account ORDER BY account) FROM member_retries_0.binding"))
+        assertThat(
+                        server().queryAsRoot(
+                                        "SELECT GROUP_CONCAT(member_id, account ORDER BY account) FROM member_retries_0.binding"))
                 .isEqualTo("3anna,3dora,2erna");
         assertThat(service.audit.run()).isEmpty();
     }
@@ -148,10 +154,13 @@ class MemberStorageIT {
         Service service = create("names", "");
         service.createMembers(1);
         service.bind(1, new Account("p", "anna"));
-        assertThat(AccountOwners.memberOf(service.shards, new Account("p", "ANNA"))).isNull();
-        assertThat(service.bindings.unbind(1, new Account("p", "ANNA"), "off").version()).isEqualTo(2);
+        assertThat(AccountOwners.memberOf(service.shards, new Account("p", "ANNA")))
+                .isNull();
+        assertThat(service.bindings.unbind(1, new Account("p", "ANNA"), "off").version())
+                .isEqualTo(2);
 
-        server().executeAsRoot("ALTER TABLE member_names_0.owner MODIFY account VARCHAR(100) COLLATE utf8mb4_general_ci");
+        server().executeAsRoot(
+                        "ALTER TABLE member_names_0.owner MODIFY account VARCHAR(100) COLLATE utf8mb4_general_ci");
         assertRejected(service.file, "column owner.account has collation utf8mb4_general_ci (must be utf8mb4_bin");
     }
 
@@ -163,7 +172,8 @@ class MemberStorageIT {
         String history = "member_versions_0.flyway_schema_history";
 
         // A script that failed halfway.
-        server().executeAsRoot("UPDATE " + history + " SET success=0 WHERE version='1'", "DROP TABLE member_versions_0.owner");
+        server().executeAsRoot(
+                        "UPDATE " + history + " SET success=0 WHERE version='1'", "DROP TABLE member_versions_0.owner");
         assertRejected(file, "schema version 0");
         assertThat(run(file, "schema")).isZero();
         assertThat(run(file, "audit")).isZero();
@@ -178,7 +188,9 @@ class MemberStorageIT {
     /** Checks the start of the service, and the first use of a shard that was unreachable then. */
     private void assertRejected(Path file, String message) throws Exception {
         ShardStore shards = new Service(file, GRACE_MILLIS).shards;
-        assertThatThrownBy(() -> shards.members().get(1)).isInstanceOf(ShardException.class).hasMessageContaining(message);
+        assertThatThrownBy(() -> shards.members().get(1))
+                .isInstanceOf(ShardException.class)
+                .hasMessageContaining(message);
         assertThat(run(file, "serve")).isEqualTo(2);
     }
 
@@ -200,13 +212,17 @@ class MemberStorageIT {
                 blocked.add(startWrite("PUT", 1, "p" + member + "/hot", "hot" + member));
                 blocked.add(startWrite("PUT", 9, "p/locked", "account" + member));
             }
-            await("the requests have reserved their accounts", () -> server().queryAsRoot("SELECT COUNT(*) FROM member_locks_0.owner").equals("17"));
+            await(
+                    "the requests have reserved their accounts",
+                    () -> server().queryAsRoot("SELECT COUNT(*) FROM member_locks_0.owner")
+                            .equals("17"));
             for (int i = 0; i < 30; i++) {
                 assertThat(write("PUT", 10, "p" + i + "/other", "other" + i)).startsWith("200");
             }
             await(
                     "the other bindings are confirmed",
-                    () -> server().queryAsRoot("SELECT SUM(settled) FROM member_locks_0.owner WHERE member_id=10").equals("30"));
+                    () -> server().queryAsRoot("SELECT SUM(settled) FROM member_locks_0.owner WHERE member_id=10")
+                            .equals("30"));
             assertThat(blocked).noneMatch(CompletableFuture::isDone);
 
             Service impatient = new Service(service.file, 0);
@@ -233,7 +249,9 @@ class MemberStorageIT {
         Shard shard = first.settings.shards().ofMember(1);
         try (AuditScheduler scheduler = first.scheduler(Duration.ofDays(1))) {
             scheduler.start();
-            await("a batch is saved", () -> first.shards.auditProgress().read(shard).batch() > 0);
+            await(
+                    "a batch is saved",
+                    () -> first.shards.auditProgress().read(shard).batch() > 0);
         }
         long checked = first.shards.auditProgress().read(shard).batch();
         assertThat(checked).isLessThan(11);
@@ -242,9 +260,12 @@ class MemberStorageIT {
         long startNanos = System.nanoTime();
         Service second = create("resume", "audit: {threads: 1, rows-per-second: 8}");
         register(second.scheduler(Duration.ofDays(1))).start();
-        await("the pass finishes", () -> second.shards.auditProgress().read(shard).cursor().isDone());
+        await(
+                "the pass finishes",
+                () -> second.shards.auditProgress().read(shard).cursor().isDone());
         assertThat(metric("member_audit_rows_total") - before).isEqualTo(22.0 - checked);
-        assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(Duration.ofSeconds((22 - checked) / 8));
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
+                .isGreaterThan(Duration.ofSeconds((22 - checked) / 8));
         // No batch had all of the member's accounts.
         await("the anomaly is counted", () -> findings("too-many-accounts") == 1);
     }
@@ -256,14 +277,19 @@ class MemberStorageIT {
         Account account = new Account("p", "anna");
         service.bind(1, account);
         service.bind(2, new Account("q", "berta"));
-        server().executeAsRoot("INSERT INTO member_findings_0.binding (member_id, platform, account, token) VALUES (2, 'p', 'anna', 'raw')");
+        server().executeAsRoot(
+                        "INSERT INTO member_findings_0.binding (member_id, platform, account, token) VALUES (2, 'p', 'anna', 'raw')");
         register(service.scheduler(Duration.ofSeconds(1))).start();
-        await("the findings are counted", () -> findings("duplicate-binding") == 1 && findings("too-many-accounts") == 1);
+        await(
+                "the findings are counted",
+                () -> findings("duplicate-binding") == 1 && findings("too-many-accounts") == 1);
         String state = "SELECT settled FROM member_findings_0.owner WHERE account='anna'";
         assertThat(server().queryAsRoot(state)).isEqualTo("2");
 
         assertThat(service.bindings.unbind(2, account, "off").result()).isEqualTo(Result.FREE);
-        await("a later pass clears them", () -> findings("duplicate-binding") == 0 && findings("too-many-accounts") == 0);
+        await(
+                "a later pass clears them",
+                () -> findings("duplicate-binding") == 0 && findings("too-many-accounts") == 0);
         assertThat(server().queryAsRoot(state)).isEqualTo("1");
     }
 
@@ -288,13 +314,17 @@ class MemberStorageIT {
             scheduler.start();
             await("a pass skips the other group's rows", () -> metric("member_audit_skipped_rows") > 0);
             server().executeAsRoot("DELETE FROM member_up_0.owner");
-            await("a later pass restores an owner", () -> AccountOwners.memberOf(healthy.shards, repairable.get(0)) != null);
+            await(
+                    "a later pass restores an owner",
+                    () -> AccountOwners.memberOf(healthy.shards, repairable.get(0)) != null);
             await("the unavailable shard is overdue", () -> metric("member_audit_overdue_shards") == 1);
         }
 
-        AuditReport report = service.auditor().auditAll(service.settings.shards().shards());
+        AuditReport report =
+                service.auditor().auditAll(service.settings.shards().shards());
         assertThat(report.text()).contains("not checked: group down (", "there may be more");
-        assertThat(run(healthy.file, "audit", "--group", "down", "--wait", "0", "-o", "json")).isEqualTo(1);
+        assertThat(run(healthy.file, "audit", "--group", "down", "--wait", "0", "-o", "json"))
+                .isEqualTo(1);
         assertThat(run(healthy.file, "audit", "--group", "none")).isEqualTo(2);
     }
 
@@ -336,7 +366,8 @@ class MemberStorageIT {
         }
 
         void bind(long member, Account account) throws ShardException {
-            assertThat(bindings.bind(member, account, account.toString()).result()).isEqualTo(Result.BOUND);
+            assertThat(bindings.bind(member, account, account.toString()).result())
+                    .isEqualTo(Result.BOUND);
         }
     }
 
@@ -353,7 +384,8 @@ class MemberStorageIT {
     }
 
     private static Path settings(String groups, String extraSettings) throws IOException {
-        return Files.writeString(Files.createTempFile(SHARED.workDir(), "member", ".yaml"), """
+        return Files.writeString(
+                Files.createTempFile(SHARED.workDir(), "member", ".yaml"), """
                 listen: "127.0.212.9:18080"
                 credentials-file: credentials.yaml
                 rate-limits: {per-subject: 5000}
@@ -397,7 +429,9 @@ class MemberStorageIT {
     }
 
     private static void await(String description, Callable<Boolean> condition) {
-        Polling.await(description, Duration.ofMinutes(1)).pollInterval(Duration.ofMillis(50)).until(condition);
+        Polling.await(description, Duration.ofMinutes(1))
+                .pollInterval(Duration.ofMillis(50))
+                .until(condition);
     }
 
     private static SqlServer server() {

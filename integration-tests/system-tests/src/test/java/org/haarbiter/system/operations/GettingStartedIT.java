@@ -203,9 +203,8 @@ class GettingStartedIT {
             hactl("promote", "orders", "north", "--reason", REASON, "--no-wait");
             ArbiterApi api = new ArbiterApi(List.of(ADMIN), Host.local());
             awaitHealthy(api, "orders", clusters);
-            try (RocketMqTopic topic =
-                    new RocketMqTopic(new MemberSettings.Stream(
-                            MemberSettings.STREAM, List.of(brokers.nameServer()), "orders", ClientSecurity.NONE))) {
+            try (RocketMqTopic topic = new RocketMqTopic(new MemberSettings.Stream(
+                    MemberSettings.STREAM, List.of(brokers.nameServer()), "orders", ClientSecurity.NONE))) {
                 writeOrder(topic, clusters.get(0), 1);
                 awaitHealthy(api, "orders", clusters);
                 hactl("switchover", "orders", "--to", "south", "--reason", "to try it");

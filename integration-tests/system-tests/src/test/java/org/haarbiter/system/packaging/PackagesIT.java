@@ -87,7 +87,8 @@ class PackagesIT {
         assertThat(workDir.resolve("samples").resolve("ha-agent.yaml")).exists();
         assertThat(workDir.resolve("systemd").resolve("ha-agent@.service")).exists();
         assertThat(workDir.resolve("samples").resolve("member-fleet.yaml")).exists();
-        assertThat(workDir.resolve("samples").resolve("nginx-between-centres.conf")).exists();
+        assertThat(workDir.resolve("samples").resolve("nginx-between-centres.conf"))
+                .exists();
         assertThat(workDir.resolve("docs").resolve("how-to/install.md")).exists();
     }
 

@@ -58,8 +58,9 @@ public final class LegacyFixture implements AutoCloseable {
 
     /** Adds accounts of every untidy kind on the platform {@code mail}. */
     public void addUntidyData() throws SQLException {
-        server.execute("INSERT INTO login VALUES (1, 'mail', 'anna'), (2, 'mail', 'Anna'), (3, 'mail', 'bob  '),"
-                + " (4, 'mail', 'car/la'), (5, 'mail', 'dora'), (5, 'mail', 'dora-old'), (6, 'mail', 'emil'), (7, 'mail', 'emil')");
+        server.execute(
+                "INSERT INTO login VALUES (1, 'mail', 'anna'), (2, 'mail', 'Anna'), (3, 'mail', 'bob  '),"
+                        + " (4, 'mail', 'car/la'), (5, 'mail', 'dora'), (5, 'mail', 'dora-old'), (6, 'mail', 'emil'), (7, 'mail', 'emil')");
     }
 
     /** The sample's {@code migration} section, for this server and this many members per second. */

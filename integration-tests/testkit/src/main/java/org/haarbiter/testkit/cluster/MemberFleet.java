@@ -172,7 +172,8 @@ public final class MemberFleet implements AutoCloseable {
     private List<String> mysqlServers(String group, String site) {
         return IntStream.rangeClosed(1, SERVERS)
                 .filter(i -> cluster.topology().siteOfMember(i).equals(site))
-                .mapToObj(i -> group.equals(TestCluster.GROUP) ? cluster.topology().memberName(i) : group + "-" + i)
+                .mapToObj(i ->
+                        group.equals(TestCluster.GROUP) ? cluster.topology().memberName(i) : group + "-" + i)
                 .toList();
     }
 
@@ -207,8 +208,9 @@ public final class MemberFleet implements AutoCloseable {
      * systemd, it restarts servers that have exited: an agent kills an old primary whose commits wait for an ack.
      */
     boolean awaitRejoined(String group, Consumer<String> progress) {
-        List<? extends DatabaseServer> servers =
-                group.equals(SECOND_GROUP) ? secondGroup : cluster.servers().group().servers();
+        List<? extends DatabaseServer> servers = group.equals(SECOND_GROUP)
+                ? secondGroup
+                : cluster.servers().group().servers();
         Polling.await("the servers of " + group + " have rejoined", TIMEOUT)
                 .pollInterval(Duration.ofMillis(250))
                 .until(() -> {
@@ -256,7 +258,8 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     private List<String> command(Path file, String... arguments) {
-        List<String> command = new ArrayList<>(List.of("env", JAVA_OPTIONS, "HA_MASTERS=" + cluster.api().addresses()));
+        List<String> command = new ArrayList<>(
+                List.of("env", JAVA_OPTIONS, "HA_MASTERS=" + cluster.api().addresses()));
         command.addAll(List.of(Checkout.launcher("member"), "--config", file.toString()));
         command.addAll(List.of(arguments));
         return command;
@@ -273,7 +276,9 @@ public final class MemberFleet implements AutoCloseable {
             progress.accept("the search clusters are up");
             for (MemberCentre centre : centres) {
                 RocketMq rocketMq = new RocketMq(
-                        workDir.resolve("rocketmq-" + centre.site()), centre.host(), centre.listen().host());
+                        workDir.resolve("rocketmq-" + centre.site()),
+                        centre.host(),
+                        centre.listen().host());
                 brokers.put(centre.site(), rocketMq);
                 rocketMq.launch();
             }
@@ -283,7 +288,8 @@ public final class MemberFleet implements AutoCloseable {
             secondGroup = cluster.addGroup(SECOND_GROUP, 9, TestClusterSpec.Engine.MYSQL)
                     .servers();
             for (String site : List.of("north", "south")) {
-                caches.put(site, cluster.prepareGroup("cache-" + site, caches.size() + 1, TestClusterSpec.Engine.REDIS));
+                caches.put(
+                        site, cluster.prepareGroup("cache-" + site, caches.size() + 1, TestClusterSpec.Engine.REDIS));
                 for (String server : servers("cache-" + site)) {
                     startAgent(server, site);
                 }
@@ -339,7 +345,14 @@ public final class MemberFleet implements AutoCloseable {
         for (String group : List.of(TestCluster.GROUP, SECOND_GROUP)) {
             for (String site : TestTopology.CLIENT_SITES) {
                 String pins = "--pin=" + String.join(",", mysqlServers(group, site));
-                hactl("traffic-class", "set", group, group + "-" + site, pins, "--fallback=any", "--reason=local reads");
+                hactl(
+                        "traffic-class",
+                        "set",
+                        group,
+                        group + "-" + site,
+                        pins,
+                        "--fallback=any",
+                        "--reason=local reads");
             }
         }
     }
@@ -351,7 +364,8 @@ public final class MemberFleet implements AutoCloseable {
                 endpoints:
                 """.formatted(SERVICE_PORT));
         for (MemberCentre centre : centres) {
-            text.append("  %s: {address: %s, site: %s}\n".formatted(centre.site(), centre.listen().host(), centre.site()));
+            text.append("  %s: {address: %s, site: %s}\n"
+                    .formatted(centre.site(), centre.listen().host(), centre.site()));
         }
         Path file = Files.writeString(workDir.resolve(ENDPOINT_GROUP + ".yaml"), text);
         hactl("endpoint", "set", ENDPOINT_GROUP, "--file", file.toString(), "--reason", "two centres");
@@ -370,7 +384,8 @@ public final class MemberFleet implements AutoCloseable {
                 .ignoreException(IOException.class)
                 .until(() -> {
                     if (!centre.service().isAlive()) {
-                        throw new IllegalStateException("member serve exited: " + centre.service().logTail());
+                        throw new IllegalStateException(
+                                "member serve exited: " + centre.service().logTail());
                     }
                     return !get(centre, "/readyz").isEmpty();
                 });
@@ -380,7 +395,8 @@ public final class MemberFleet implements AutoCloseable {
     static String get(MemberCentre centre, String path) throws IOException {
         try {
             return centre.host().call(() -> {
-                URLConnection connection = URI.create(centre.url() + path).toURL().openConnection();
+                URLConnection connection =
+                        URI.create(centre.url() + path).toURL().openConnection();
                 connection.setReadTimeout((int) TIMEOUT.toMillis());
                 try (InputStream in = connection.getInputStream()) {
                     return new String(in.readAllBytes(), StandardCharsets.UTF_8);
@@ -463,7 +479,8 @@ public final class MemberFleet implements AutoCloseable {
                 name,
                 name,
                 port,
-                "reads: %s-%s.%s., buckets: %s, schemas: %d".formatted(name, readSuffix, TestCluster.ZONE, buckets, SHARDS / 2));
+                "reads: %s-%s.%s., buckets: %s, schemas: %d"
+                        .formatted(name, readSuffix, TestCluster.ZONE, buckets, SHARDS / 2));
     }
 
     private String derivedStoreSettings(String site) {
@@ -493,14 +510,23 @@ public final class MemberFleet implements AutoCloseable {
                       %s: {rate: %d, search: "%s", token-file: "%s"}
                       orders: {rate: 1000, reserved: 500, token-file: "%s"}
                     rate-limits: {anonymous: 4000}
-                    """.formatted(MARKET, market.address(), MARKET, MARKET_RATE, market.address(), SearchClients.writeTokenFile(workDir, MARKET), SearchClients.writeTokenFile(workDir, "orders")));
+                    """.formatted(
+                            MARKET,
+                            market.address(),
+                            MARKET,
+                            MARKET_RATE,
+                            market.address(),
+                            SearchClients.writeTokenFile(workDir, MARKET),
+                            SearchClients.writeTokenFile(workDir, "orders")));
         }
         if (stores == Stores.TWO_CENTRES) {
             text.append("streams:\n");
-            brokers.forEach(
-                    (name, stream) -> text.append("  %s: {name-servers: [\"%s\"]}\n".formatted(name, stream.nameServer())));
+            brokers.forEach((name, stream) ->
+                    text.append("  %s: {name-servers: [\"%s\"]}\n".formatted(name, stream.nameServer())));
             text.append("reads: {local-networks: %s}\n"
-                    .formatted(siteHosts(site).stream().map(host -> host.address() + "/32").toList()));
+                    .formatted(siteHosts(site).stream()
+                            .map(host -> host.address() + "/32")
+                            .toList()));
         } else {
             text.append("stream: {name-servers: [\"%s\"]}\n".formatted(brokers().nameServer()));
         }
@@ -555,7 +581,8 @@ public final class MemberFleet implements AutoCloseable {
     /** Starts another instance with the service's current settings on this port; the caller must close it. */
     public ChildProcess startInstance(int port) throws IOException {
         String listen = "127.0.0.1:" + port;
-        String text = Files.readString(settings()).replace(centres.get(0).listen().toString(), listen);
+        String text =
+                Files.readString(settings()).replace(centres.get(0).listen().toString(), listen);
         return serve("member-" + port, Files.writeString(workDir.resolve("member-" + port + ".yaml"), text), listen);
     }
 
@@ -658,7 +685,8 @@ public final class MemberFleet implements AutoCloseable {
                 return;
             }
             if (finished) {
-                throw new IOException("the load generator exited before its ledger had " + results + " results: " + ledger);
+                throw new IOException(
+                        "the load generator exited before its ledger had " + results + " results: " + ledger);
             }
             LockSupport.parkNanos(100_000_000);
         }

@@ -105,7 +105,8 @@ public final class MemberSiteLoss {
 
     private static void awaitSecondGroup(MemberFleet fleet, Consumer<String> progress) throws IOException {
         if (!fleet.awaitRejoined(MemberFleet.SECOND_GROUP, progress)) {
-            throw new IOException(MemberFleet.SECOND_GROUP + " has failed over without a fault; is this host overloaded?");
+            throw new IOException(
+                    MemberFleet.SECOND_GROUP + " has failed over without a fault; is this host overloaded?");
         }
     }
 
@@ -136,7 +137,8 @@ public final class MemberSiteLoss {
                 .until(
                         () -> cluster.topology()
                                 .clientHost()
-                                .call(() -> Set.copyOf(DnsQuery.query(cluster.dns().server().address(), name, "A"))),
+                                .call(() -> Set.copyOf(
+                                        DnsQuery.query(cluster.dns().server().address(), name, "A"))),
                         addresses::equals);
         progress.accept(condition);
     }

@@ -44,7 +44,8 @@ final class MigrationClients implements AutoCloseable {
 
     private final List<String> urls;
     private final int members;
-    private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final HttpClient http =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final List<Thread> threads = new ArrayList<>();
     private final Map<Long, Set<String>> expected = new ConcurrentHashMap<>();
     private final Queue<String> violations = new ConcurrentLinkedQueue<>();
@@ -95,7 +96,8 @@ final class MigrationClients implements AutoCloseable {
     }
 
     private long createMember(List<Exchange> history) {
-        long member = write("POST", "/members", 200, history).body().path("member").asLong();
+        long member =
+                write("POST", "/members", 200, history).body().path("member").asLong();
         expected.put(member, new TreeSet<>());
         return member;
     }
@@ -115,8 +117,13 @@ final class MigrationClients implements AutoCloseable {
         check(owner.body().path("member").asLong() == to, "expected member " + to + ", got " + owner);
         Exchange member = send("GET", "/members/" + from, "");
         Set<String> accounts = new TreeSet<>();
-        member.body().path("accounts").forEach(item -> accounts.add(item.path("platform").asText() + ":" + item.path("account").asText()));
-        check(member.status() == 200 && accounts.equals(accounts(from)), "expected " + accounts(from) + ", got " + member);
+        member.body()
+                .path("accounts")
+                .forEach(item -> accounts.add(item.path("platform").asText() + ":"
+                        + item.path("account").asText()));
+        check(
+                member.status() == 200 && accounts.equals(accounts(from)),
+                "expected " + accounts(from) + ", got " + member);
     }
 
     private Set<String> accounts(long member) {
@@ -124,7 +131,9 @@ final class MigrationClients implements AutoCloseable {
     }
 
     private Optional<String> wechatAccount(long member) {
-        return accounts(member).stream().filter(account -> account.startsWith("wechat:")).findFirst();
+        return accounts(member).stream()
+                .filter(account -> account.startsWith("wechat:"))
+                .findFirst();
     }
 
     private static String path(long member, String account) {
@@ -140,7 +149,10 @@ final class MigrationClients implements AutoCloseable {
     private void bind(long member, String account, List<Exchange> history) {
         history.add(Polling.await(account + " is bound to " + member, TIMEOUT)
                 .pollInterval(RETRY_INTERVAL)
-                .until(() -> send("PUT", path(member, account), UUID.randomUUID().toString()), result -> result.status() == 200));
+                .until(
+                        () -> send(
+                                "PUT", path(member, account), UUID.randomUUID().toString()),
+                        result -> result.status() == 200));
         accounts(member).add(account);
         onBinding();
     }
@@ -156,7 +168,9 @@ final class MigrationClients implements AutoCloseable {
         return Polling.await(method + " " + path + " is decided", TIMEOUT)
                 .pollInterval(RETRY_INTERVAL)
                 .ignoreExceptionsInstanceOf(IOException.class)
-                .until(() -> sendOnce(method, path, key), result -> !Set.of(429, 503, 504).contains(result.status()));
+                .until(
+                        () -> sendOnce(method, path, key),
+                        result -> !Set.of(429, 503, 504).contains(result.status()));
     }
 
     private Exchange sendOnce(String method, String path, String key) throws IOException, InterruptedException {

@@ -96,22 +96,28 @@ public final class MigrationScenario {
     }
 
     /** Starts all servers in an empty directory, migrates this many members (at least 1,000), and stops the servers. */
-    public static Report run(Path workDir, int members, Consumer<String> log) throws IOException, SQLException, InterruptedException {
-        log.accept(String.format("starting PostgreSQL with %,d members, a managed MySQL group, and 2 service instances", members));
+    public static Report run(Path workDir, int members, Consumer<String> log)
+            throws IOException, SQLException, InterruptedException {
+        log.accept(String.format(
+                "starting PostgreSQL with %,d members, a managed MySQL group, and 2 service instances", members));
         try (LegacyFixture legacy = new LegacyFixture(workDir, members);
-                MemberFleet fleet = new MemberFleet(workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.NONE, log)) {
+                MemberFleet fleet =
+                        new MemberFleet(workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.NONE, log)) {
             legacy.addUntidyData();
-            fleet.reconfigure(legacy.settings(Math.min(DEFAULT_COPY_RATE, members / MIN_COPY_SECONDS)) + "audit: {rows-per-second: 1000000}\n");
+            fleet.reconfigure(legacy.settings(Math.min(DEFAULT_COPY_RATE, members / MIN_COPY_SECONDS))
+                    + "audit: {rows-per-second: 1000000}\n");
             MigrationScenario scenario = new MigrationScenario(fleet, legacy, members, log);
             scenario.member("schema");
             try (ChildProcess second = fleet.startInstance(SECOND_PORT);
-                    MigrationClients clients = new MigrationClients(List.of(fleet.url(), "http://127.0.0.1:" + SECOND_PORT), members)) {
+                    MigrationClients clients =
+                            new MigrationClients(List.of(fleet.url(), "http://127.0.0.1:" + SECOND_PORT), members)) {
                 return scenario.migrate(clients, second);
             }
         }
     }
 
-    private Report migrate(MigrationClients clients, ChildProcess second) throws IOException, SQLException, InterruptedException {
+    private Report migrate(MigrationClients clients, ChildProcess second)
+            throws IOException, SQLException, InterruptedException {
         clients.beginStage("no fault");
         step("next");
         long startNanos = System.nanoTime();
@@ -131,8 +137,10 @@ public final class MigrationScenario {
         clients.beginStage("cut-over");
         step("next");
         Map<Long, Set<String>> expected = clients.finish();
-        DECIDED.forEach((id, name) -> expected.computeIfAbsent(id, LegacyFixture::initialAccounts).add("mail:" + name));
-        Polling.await("the legacy database has every change", TIMEOUT).until(() -> status().path("pendingChanges").asInt(-1) == 0);
+        DECIDED.forEach((id, name) ->
+                expected.computeIfAbsent(id, LegacyFixture::initialAccounts).add("mail:" + name));
+        Polling.await("the legacy database has every change", TIMEOUT)
+                .until(() -> status().path("pendingChanges").asInt(-1) == 0);
         step("next", "--complete");
 
         log.accept("checking every member in both databases");
@@ -202,7 +210,14 @@ public final class MigrationScenario {
         return new ChildProcess(
                 "copy",
                 Host.local(),
-                List.of(Checkout.launcher("member"), "--config", fleet.settings().toString(), "migrate", command, "--reason", "demo"),
+                List.of(
+                        Checkout.launcher("member"),
+                        "--config",
+                        fleet.settings().toString(),
+                        "migrate",
+                        command,
+                        "--reason",
+                        "demo"),
                 fleet.settings().resolveSibling("copy.log"));
     }
 
@@ -214,7 +229,9 @@ public final class MigrationScenario {
                             if (!copy.isAlive() && copy.exitCode() != 0) {
                                 throw new IOException("the copy has failed; see copy.log\n" + copy.logTail());
                             }
-                            return shards.migrationMetadata().progress(MigrationPhase.COPY).orElse(ScanProgress.start(members));
+                            return shards.migrationMetadata()
+                                    .progress(MigrationPhase.COPY)
+                                    .orElse(ScanProgress.start(members));
                         },
                         current -> 100 * current.members() >= (long) percent * members);
         log.accept("copy " + progress.bar());
@@ -225,10 +242,14 @@ public final class MigrationScenario {
         if (rejected.exitCode() == 0) {
             throw new IOException("'member migrate next' has ignored the findings: " + rejected.combined());
         }
-        log.accept("member migrate status\n" + member("migrate", "status").indent(6).stripTrailing());
+        log.accept("member migrate status\n"
+                + member("migrate", "status").indent(6).stripTrailing());
         Map<String, String> ids = new HashMap<>();
         for (JsonNode open : status().path("findings")) {
-            ids.put(open.at("/finding/member").asText() + " " + open.at("/finding/account/name").asText(), open.path("id").asText());
+            ids.put(
+                    open.at("/finding/member").asText() + " "
+                            + open.at("/finding/account/name").asText(),
+                    open.path("id").asText());
         }
         step("resolve", "--all", "similar-name", "--keep");
         step("resolve", "--all", "invalid-name", "--trim");
@@ -245,7 +266,10 @@ public final class MigrationScenario {
         String command = "migrate " + String.join(" ", arguments);
         String heading = arguments[0].equals("resolve") ? "findings:" : "phase:";
         String status = member((command + " --reason demo").split(" ", -1));
-        String result = status.lines().filter(line -> line.startsWith(heading)).findFirst().orElseThrow();
+        String result = status.lines()
+                .filter(line -> line.startsWith(heading))
+                .findFirst()
+                .orElseThrow();
         log.accept("member " + command + "  ->  " + result.replaceAll(" +", " "));
     }
 
@@ -272,13 +296,20 @@ public final class MigrationScenario {
         try (Connection connection = DriverManager.getConnection(url, login.user(), login.password())) {
             String query = "SELECT member_id, GROUP_CONCAT(platform, ':', account) FROM {}.member"
                     + " LEFT JOIN {}.binding USING (member_id) GROUP BY 1";
-            verify(connection, settings.shards().shards().stream().map(shard -> query.replace("{}", shard.schema())).toList(), expected);
+            verify(
+                    connection,
+                    settings.shards().shards().stream()
+                            .map(shard -> query.replace("{}", shard.schema()))
+                            .toList(),
+                    expected);
         }
     }
 
-    private void verify(Connection connection, List<String> queries, Map<Long, Set<String>> expected) throws SQLException {
+    private void verify(Connection connection, List<String> queries, Map<Long, Set<String>> expected)
+            throws SQLException {
         Set<String> seen = new HashSet<>();
-        long missingMembers = members + expected.keySet().stream().filter(id -> id > members).count();
+        long missingMembers =
+                members + expected.keySet().stream().filter(id -> id > members).count();
         try (Statement statement = connection.createStatement()) {
             statement.setFetchSize(10_000);
             for (String query : queries) {
@@ -291,7 +322,9 @@ public final class MigrationScenario {
                     }
                     missingMembers--;
                     Set<String> missing = new HashSet<>(expected.getOrDefault(id, LegacyFixture.initialAccounts(id)));
-                    for (String account : rows.getString(2) == null ? new String[0] : rows.getString(2).split(",", -1)) {
+                    for (String account : rows.getString(2) == null
+                            ? new String[0]
+                            : rows.getString(2).split(",", -1)) {
                         unexpected += missing.remove(account) ? 0 : 1;
                         twoMembers += seen.add(account) ? 0 : 1;
                     }

@@ -54,8 +54,10 @@ public final class UnmanagedMemberStack implements AutoCloseable {
         ReplicatedGroup<SqlServer> group = ReplicatedGroup.mysql(workDir, List.of(addresses));
         resources.push(group::close);
         group.enableWritesManually();
-        group.primary().executeAsRoot(
-                "CREATE USER 'member'@'%' IDENTIFIED BY 'member-test'", "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
+        group.primary()
+                .executeAsRoot(
+                        "CREATE USER 'member'@'%' IDENTIFIED BY 'member-test'",
+                        "GRANT ALL ON `member\\_%`.* TO 'member'@'%'");
         return group.servers();
     }
 
@@ -96,13 +98,15 @@ public final class UnmanagedMemberStack implements AutoCloseable {
     /** Starts the service with the current settings, and waits until it listens at {@link #SERVICE}. */
     public ChildProcess serve(String launcher) throws IOException {
         ChildProcess service = start(launcher, "serve");
-        Polling.await("the service listens", TIMEOUT).ignoreExceptionsInstanceOf(IOException.class).until(() -> {
-            if (!service.isAlive()) {
-                throw new IllegalStateException("the service exited: " + service.logTail());
-            }
-            new Socket(SERVICE.host(), SERVICE.port()).close();
-            return true;
-        });
+        Polling.await("the service listens", TIMEOUT)
+                .ignoreExceptionsInstanceOf(IOException.class)
+                .until(() -> {
+                    if (!service.isAlive()) {
+                        throw new IllegalStateException("the service exited: " + service.logTail());
+                    }
+                    new Socket(SERVICE.host(), SERVICE.port()).close();
+                    return true;
+                });
         return service;
     }
 

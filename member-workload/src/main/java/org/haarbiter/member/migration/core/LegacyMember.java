@@ -58,7 +58,8 @@ public record LegacyMember(long id, long version, List<Account> accounts) {
     }
 
     private boolean hasOtherOnPlatform(Account account) {
-        return accounts.stream().anyMatch(other -> other.platform().equals(account.platform()) && !other.equals(account));
+        return accounts.stream()
+                .anyMatch(other -> other.platform().equals(account.platform()) && !other.equals(account));
     }
 
     /**
@@ -84,12 +85,16 @@ public record LegacyMember(long id, long version, List<Account> accounts) {
     /** The next version, with this account. */
     public LegacyMember with(Account account) {
         return new LegacyMember(
-                id, version + 1, Stream.concat(accounts.stream(), Stream.of(account)).toList());
+                id,
+                version + 1,
+                Stream.concat(accounts.stream(), Stream.of(account)).toList());
     }
 
     /** The next version, without this account. */
     public LegacyMember without(Account account) {
         return new LegacyMember(
-                id, version + 1, accounts.stream().filter(other -> !other.equals(account)).toList());
+                id,
+                version + 1,
+                accounts.stream().filter(other -> !other.equals(account)).toList());
     }
 }

@@ -110,7 +110,10 @@ public final class MigrationProtocol {
         for (MemberProfile member : members) {
             for (Account account : Objects.requireNonNull(affected.get(member.id()))) {
                 claims.add(new AccountClaim(
-                        account, member.id(), member.version(), member.accounts().contains(account)));
+                        account,
+                        member.id(),
+                        member.version(),
+                        member.accounts().contains(account)));
             }
         }
         shards.storeClaims(state, claims);

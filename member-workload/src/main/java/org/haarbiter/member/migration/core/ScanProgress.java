@@ -36,6 +36,7 @@ public record ScanProgress(long lastMember, long members, long total, long elaps
         double rate = 1_000.0 * members / Math.max(1, elapsedMillis);
         long seconds = (long) Math.ceil((done ? members : expected - members) / rate);
         String time = String.format(Locale.ROOT, "%d:%02d:%02d", seconds / 3_600, seconds / 60 % 60, seconds % 60);
-        return bar + String.format(Locale.ROOT, ", %,.0f/s, %s", rate, done ? "took " + time : "about " + time + " left");
+        return bar
+                + String.format(Locale.ROOT, ", %,.0f/s, %s", rate, done ? "took " + time : "about " + time + " left");
     }
 }

@@ -180,6 +180,7 @@ final class InterleavingSearch {
         Trace previous = trace.previous();
         return previous == null
                 ? ""
-                : describe(previous) + "process " + trace.process() + ": " + previous.positions().get(trace.process()).label + "\n";
+                : describe(previous) + "process " + trace.process() + ": "
+                        + previous.positions().get(trace.process()).label + "\n";
     }
 }

@@ -93,7 +93,8 @@ final class MigrationModel {
     }
 
     private static String findViolation(Map<String, Object> world) {
-        if (member(world, DECIDED, 1).accounts().contains(ACCOUNT) && member(world, DECIDED, 2).accounts().contains(ACCOUNT)) {
+        if (member(world, DECIDED, 1).accounts().contains(ACCOUNT)
+                && member(world, DECIDED, 2).accounts().contains(ACCOUNT)) {
             return "the account has two members";
         }
         String authority = state(world).phase().legacyDecides() ? LEGACY : SHARDS;
@@ -224,22 +225,27 @@ final class MigrationModel {
 
         @Override
         public List<MemberProfile> read(Collection<Long> ids) {
-            return search.step("read " + name + ids, world -> ids.stream()
-                    .filter(id -> world.containsKey(name + id))
-                    .map(id -> member(world, name, id).storable())
-                    .toList());
+            return search.step(
+                    "read " + name + ids,
+                    world -> ids.stream()
+                            .filter(id -> world.containsKey(name + id))
+                            .map(id -> member(world, name, id).storable())
+                            .toList());
         }
 
         /** Pages have one entry, so every transaction below involves one shard. */
         @Override
         public List<LoggedRequest> pending(@Nullable LoggedRequest after) {
             String prefix = name + "-log-";
-            return search.step("read the log of " + name, world -> world.keySet().stream()
-                    .filter(key -> key.startsWith(prefix) && (after == null || key.compareTo(prefix + after.key()) > 0))
-                    .sorted()
-                    .limit(1)
-                    .map(key -> (LoggedRequest) world.get(key))
-                    .toList());
+            return search.step(
+                    "read the log of " + name,
+                    world -> world.keySet().stream()
+                            .filter(key -> key.startsWith(prefix)
+                                    && (after == null || key.compareTo(prefix + after.key()) > 0))
+                            .sorted()
+                            .limit(1)
+                            .map(key -> (LoggedRequest) world.get(key))
+                            .toList());
         }
 
         @Override
@@ -248,7 +254,8 @@ final class MigrationModel {
         }
 
         @Override
-        public List<LoggedRequest> store(MigrationState state, List<MemberProfile> members, List<LoggedRequest> requests) {
+        public List<LoggedRequest> store(
+                MigrationState state, List<MemberProfile> members, List<LoggedRequest> requests) {
             MemberProfile member = members.get(0);
             long id = member.id();
             write("store in " + name + ": " + member, world -> {
@@ -257,7 +264,9 @@ final class MigrationModel {
                     world.put(name + id, new LegacyMember(id, member.version(), member.accounts()));
                 }
                 if (name.equals(SHARDS)) {
-                    world.compute("token" + id, (key, old) -> member(world, name, id).accounts().isEmpty() ? null : state.bindingToken());
+                    world.compute(
+                            "token" + id,
+                            (key, old) -> member(world, name, id).accounts().isEmpty() ? null : state.bindingToken());
                 }
                 if (variant != Variant.NO_RESULTS) {
                     requests.forEach(request -> world.put(name + "-result-" + request.key(), request.response()));
@@ -274,12 +283,18 @@ final class MigrationModel {
             String key = "claims" + (variant == Variant.CLAIMS_WITHOUT_TERM ? 0 : state.term());
             write("store " + claims, world -> {
                 checkFence(world, 0, state.epoch(), false);
-                List<AccountClaim> merged = variant == Variant.NO_CLAIMS ? claims : AccountClaim.merge(get(world, key, List.of()), claims);
-                world.put(key, merged.stream().sorted(Comparator.comparingLong(AccountClaim::member)).toList());
+                List<AccountClaim> merged =
+                        variant == Variant.NO_CLAIMS ? claims : AccountClaim.merge(get(world, key, List.of()), claims);
+                world.put(
+                        key,
+                        merged.stream()
+                                .sorted(Comparator.comparingLong(AccountClaim::member))
+                                .toList());
                 Long owner = AccountClaim.owner(merged);
                 if (owner != null) {
                     world.put(OWNER, new Owner(owner, state.bindingToken(), 0, true));
-                } else if (world.get(OWNER) instanceof Owner old && merged.stream().anyMatch(claim -> claim.member() == old.member())) {
+                } else if (world.get(OWNER) instanceof Owner old
+                        && merged.stream().anyMatch(claim -> claim.member() == old.member())) {
                     world.remove(OWNER);
                 }
             });
@@ -305,7 +320,9 @@ final class MigrationModel {
                 }
                 world.put(name + "-result-" + key, response);
                 if (variant != Variant.NO_TRANSACTIONAL_LOG) {
-                    world.put(name + "-log-" + key, new LoggedRequest(id, key, (bind ? "bind " : "unbind ") + ACCOUNT, response));
+                    world.put(
+                            name + "-log-" + key,
+                            new LoggedRequest(id, key, (bind ? "bind " : "unbind ") + ACCOUNT, response));
                 }
             }
             Object first = world.putIfAbsent("response-" + key, response);
@@ -337,7 +354,12 @@ final class MigrationModel {
                 private BindResponse decideInLegacy(long id, String key) {
                     return search.step(
                             key + " in legacy",
-                            world -> decide(world, epoch, id, key, !member(world, name, 3 - id).accounts().isEmpty()));
+                            world -> decide(
+                                    world,
+                                    epoch,
+                                    id,
+                                    key,
+                                    !member(world, name, 3 - id).accounts().isEmpty()));
                 }
             };
         }
@@ -371,7 +393,9 @@ final class MigrationModel {
         @Override
         public void release(Account account, long id, String token) {
             write("release", world -> {
-                if (world.get(OWNER) instanceof Owner owner && owner.member() == id && owner.token().equals(token)) {
+                if (world.get(OWNER) instanceof Owner owner
+                        && owner.member() == id
+                        && owner.token().equals(token)) {
                     world.remove(OWNER);
                 }
             });
@@ -381,7 +405,8 @@ final class MigrationModel {
         public Decision bind(long id, Account account, String key) {
             return search.step(
                     key + " in shards",
-                    world -> new Decision(shards.decide(world, epoch, id, key, false), key.equals(world.get("token" + id))));
+                    world -> new Decision(
+                            shards.decide(world, epoch, id, key, false), key.equals(world.get("token" + id))));
         }
 
         @Override

@@ -28,7 +28,8 @@ class MigrationProtocolTest {
     }
 
     private static Outcome search(Scenario scenario, MigrationModel model) {
-        Task next = model.advance(state -> state.phase() == MigrationPhase.COMPARE ? state.shiftReads(100) : state.next());
+        Task next =
+                model.advance(state -> state.phase() == MigrationPhase.COMPARE ? state.shiftReads(100) : state.next());
         Task back = model.advance(MigrationState::back);
         Task release = model.advance(state -> state.phase().isHold() ? state.releaseHold() : state.withPaused(false));
         Task bind1 = model.request(true, 1);
@@ -55,7 +56,10 @@ class MigrationProtocolTest {
             case ROLLBACK_AND_RETURN ->
                 model.search.run(
                         MigrationModel.world(MigrationPhase.CUT_OVER, true),
-                        List.of(List.of(back, back, back, next, next, next), List.of(unbind1, mirror), List.of(bind2, unbind2)));
+                        List.of(
+                                List.of(back, back, back, next, next, next),
+                                List.of(unbind1, mirror),
+                                List.of(bind2, unbind2)));
             case ABANDONED_HOLD ->
                 model.search.run(
                         MigrationModel.world(MigrationPhase.SHIFT_READS, true),
@@ -70,8 +74,11 @@ class MigrationProtocolTest {
 
         Outcome outcome = search(scenario, model);
 
-        assertThat(outcome.counterexample()).as("after %d states", outcome.states()).isEmpty();
-        assertThat(model.search.reached(world -> MigrationModel.state(world).phase() == MigrationPhase.CUT_OVER && MigrationModel.hasAccount(world, 2)))
+        assertThat(outcome.counterexample())
+                .as("after %d states", outcome.states())
+                .isEmpty();
+        assertThat(model.search.reached(world -> MigrationModel.state(world).phase() == MigrationPhase.CUT_OVER
+                        && MigrationModel.hasAccount(world, 2)))
                 .as("a run in which the cut-over and the binding succeed")
                 .isTrue();
     }
@@ -90,17 +97,21 @@ class MigrationProtocolTest {
         "NO_RESULTS, RACE_DURING_CUT_OVER, a key has two results"
     })
     void unsafeVariantHasCounterexample(Variant variant, Scenario scenario, String violation) {
-        assertThat(search(scenario, new MigrationModel(variant)).counterexample()).endsWith(violation);
+        assertThat(search(scenario, new MigrationModel(variant)).counterexample())
+                .endsWith(violation);
     }
 
     @Test
     void everyStateBeforeCompletionRollsBack() {
-        for (MigrationState from = MigrationState.INITIAL; from.phase() != MigrationPhase.COMPLETE; from = from.next()) {
+        for (MigrationState from = MigrationState.INITIAL;
+                from.phase() != MigrationPhase.COMPLETE;
+                from = from.next()) {
             MigrationState state = from;
             while (state.phase() != MigrationPhase.LEGACY) {
                 MigrationState previous = state.back();
                 assertThat(previous.phase()).isLessThan(state.phase());
-                assertThat(previous.term() != state.term()).isEqualTo(previous.phase().isHold() && state.phase().isHold());
+                assertThat(previous.term() != state.term())
+                        .isEqualTo(previous.phase().isHold() && state.phase().isHold());
                 state = previous;
             }
             assertThat(state.readPercent()).isZero();
@@ -111,13 +122,18 @@ class MigrationProtocolTest {
     void shiftsTheRequestedShareOfPatternedIds() {
         MigrationState state = new MigrationState(4, 0, MigrationPhase.SHIFT_READS, 10, false);
 
-        assertThat(LongStream.range(0, 10_000).map(i -> 100 * i).filter(state::shiftsReadsOf).count()).isBetween(900L, 1_100L);
+        assertThat(LongStream.range(0, 10_000)
+                        .map(i -> 100 * i)
+                        .filter(state::shiftsReadsOf)
+                        .count())
+                .isBetween(900L, 1_100L);
     }
 
     @Test
     void progressBarEstimatesRemainingTime() {
         assertThat(new ScanProgress(7, 250_000, 1_000_000, 50_000, false).bar())
-                .isEqualTo("[#######-----------------------]  25%  250,000 of 1,000,000 members, 5,000/s, about 0:02:30 left");
+                .isEqualTo(
+                        "[#######-----------------------]  25%  250,000 of 1,000,000 members, 5,000/s, about 0:02:30 left");
         assertThat(ScanProgress.start(0).bar()).endsWith("0%  0 of 0 members");
     }
 }
