@@ -409,6 +409,9 @@ public final class MemberServer implements AutoCloseable {
                 BindResponse result = route.startsWith("PUT")
                         ? writer.bind(member, account, scopedKey(request, caller))
                         : writer.unbind(member, account, scopedKey(request, caller));
+                if (result.result() == Bindings.Result.FREE) {
+                    reads.onUnbound(member, account, result.version());
+                }
                 if (result.version() > 0) {
                     relay.onChanged(member);
                 }

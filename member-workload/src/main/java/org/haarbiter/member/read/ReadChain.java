@@ -41,6 +41,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
     private final ReadSettings settings;
     private final ShardMap shards;
     private final ReadSources sources;
+    private final RecentUnbindings unbindings = new RecentUnbindings();
 
     /**
      * Creates the chain, and starts monitoring the groups.
@@ -76,7 +77,13 @@ public final class ReadChain implements MemberReader, AutoCloseable {
             throws ShardException, AccountLockedException {
         String entry = MemberDocument.entry(account);
         long bound = sources.mayBeLocked(account) ? 0 : maxStalenessMillis;
-        return count("account", new Read(caller, bound, found -> found.body().contains(entry)).account(account));
+        Predicate<ReadResult> isOwner = found -> found.body().contains(entry) && !unbindings.supersedes(account, found);
+        return count("account", new Read(caller, bound, isOwner).account(account));
+    }
+
+    /** Records that a member does not have an account at this version, so that lookups skip its earlier documents. */
+    public void onUnbound(long member, Account account, long version) {
+        unbindings.add(member, account, version);
     }
 
     /** Counts an answered read; {@code by} is {@code id} or {@code account}. */

@@ -52,6 +52,25 @@ class ReadChainTest {
     }
 
     @Test
+    void ownUnbindingOverridesEarlierDocumentsEvenInOutage() throws Exception {
+        store(Source.CACHE, 1, 4, 1, ANNA);
+        store(Source.REPLICA, 1, 4, 1, ANNA);
+        store(Source.SEARCH, 1, 4, 1, ANNA);
+        chain.onUnbound(1, ANNA, 3);
+        assertThat(lookUp(ANY)).isEqualTo("1 cache");
+        chain.onUnbound(1, ANNA, 5);
+        chain.onUnbound(1, ANNA, 3);
+        assertThat(lookUp(ANY)).isEqualTo("none");
+        down.addAll(List.of(group(1), ACCOUNT_GROUP));
+        assertThat(lookUp(ANY)).isEqualTo("unavailable");
+
+        // A lossy failover has undone the unbinding.
+        down.clear();
+        store(Source.SHARD, 1, 4, 0, ANNA);
+        assertThat(lookUp(ANY)).isEqualTo("1 shard");
+    }
+
+    @Test
     void outageBoundAppliesOnlyToSourceThatWasCurrentBeforeOutage() throws Exception {
         store(Source.SEARCH, 1, 2, 100_000, ANNA);
         down.addAll(List.of(group(1), ACCOUNT_GROUP));

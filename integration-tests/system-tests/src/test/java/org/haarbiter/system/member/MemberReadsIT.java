@@ -142,19 +142,21 @@ class MemberReadsIT {
             write("DELETE", "/members/" + former + account, "unbinding");
             long unboundNanos = System.nanoTime();
             write("PUT", "/members/" + next + account, "second-binding");
+            assertThat(get(account).body()).contains(next);
             assertThat(get(account, MAX_STALENESS, "0").body()).contains(next);
             assertThat(get("/members/" + next, "Min-Version", "2").body()).contains("rebound");
             await("the bound has passed").until(() -> {
                 long age = (System.nanoTime() - unboundNanos) / 1_000_000;
-                HttpResponse<String> response = get(account);
-                if (response.body().contains(former)) {
+                HttpResponse<String> response = get("/members/" + former);
+                boolean stale = response.body().contains("rebound");
+                if (stale) {
                     assertThat(response.headers()
                                     .firstValueAsLong("Staleness-Millis")
                                     .orElseThrow())
                             .isGreaterThanOrEqualTo(age)
                             .isLessThanOrEqualTo(isDegraded(response) ? 600_000 : 3_000);
                 }
-                return age > 3_000 && response.body().contains(next);
+                return age > 3_000 && response.statusCode() == 200 && !stale;
             });
             awaitAllFrom("shard");
         } finally {
