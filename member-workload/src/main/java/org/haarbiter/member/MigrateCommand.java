@@ -36,7 +36,9 @@ final class MigrateCommand {
     /** A copy outlasts a failover, or a restart of the legacy database. */
     private static final int GRACE_MILLIS = 60_000;
 
-    private static final int STATUS_GRACE_MILLIS = 5_000;
+    /** On an overloaded host, a new process needs more than 5 s for its first connection. */
+    private static final int STATUS_GRACE_MILLIS = 20_000;
+
     private static final int DEFAULT_LIMIT = 50;
     private static final int MAX_LIMIT = 100_000;
     private static final int MAX_REASON_LENGTH = 500;

@@ -52,6 +52,7 @@ import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.migration.LegacyConstraintException;
 import org.haarbiter.member.migration.MigrationRouter;
 import org.haarbiter.member.migration.WritesHeldException;
 import org.haarbiter.member.ratelimit.CallerContext;
@@ -262,6 +263,9 @@ public final class MemberServer implements AutoCloseable {
         } catch (DerivedStoreException e) {
             logFailure("search", request, e);
             response = jsonResponse(503, Map.of("error", "search is unavailable: retry"));
+        } catch (LegacyConstraintException e) {
+            logFailure("legacy constraint", request, Objects.requireNonNull(e.getCause()));
+            response = jsonResponse(400, Map.of("error", String.valueOf(e.getMessage())));
         } catch (WritesHeldException e) {
             response = jsonResponse(503, Map.of("error", e.getMessage() + ": retry"));
         } catch (RuntimeException e) {
@@ -279,7 +283,7 @@ public final class MemberServer implements AutoCloseable {
     }
 
     /** Logs once a second per dependency. Otherwise a flood would make all request threads wait for the log. */
-    private void logFailure(String dependency, Request request, Exception failure) {
+    private void logFailure(String dependency, Request request, Throwable failure) {
         failureLog
                 .tryAcquire(dependency, System.nanoTime())
                 .ifPresent(suppressed -> LOG.info(

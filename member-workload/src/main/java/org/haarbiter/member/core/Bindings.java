@@ -170,14 +170,28 @@ public final class Bindings {
     }
 
     /**
+     * Like {@link #settle(Account)}, but leaves a confirmed owner alone. A migration writes the owner before the member,
+     * so releasing it in between would let a second member bind the account.
+     */
+    public void settleReservation(Account account) throws ShardException {
+        Owner owner = steps.owner(account);
+        if (owner != null && !owner.settled()) {
+            settle(account, owner);
+        }
+    }
+
+    /**
      * Resolves any unfinished request for an account according to the member's shard. A request in progress finds its
      * token voided.
      */
     public void settle(Account account) throws ShardException {
         Owner owner = steps.owner(account);
-        if (owner == null) {
-            return;
+        if (owner != null) {
+            settle(account, owner);
         }
+    }
+
+    private void settle(Account account, Owner owner) throws ShardException {
         if (steps.resolveToken(owner.member(), account, owner.token()) == TokenState.BOUND) {
             steps.confirm(account, owner);
         } else {

@@ -239,7 +239,7 @@ public final class OutboxRelay implements AutoCloseable {
         finishAll(
                 offset -> shards.bindings().abandonedReservations(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),
                 pair -> settings.shards().ofMember(pair.member()),
-                pair -> bindings.settle(pair.account()),
+                pair -> bindings.settleReservation(pair.account()),
                 unreachableGroups);
         finishAll(
                 offset -> shards.bindings().pendingReleases(shard, OVERDUE_SECONDS, offset, PAGE_SIZE),

@@ -83,7 +83,11 @@ final class LegacyConnectionPool implements AutoCloseable {
 
     /** Runs an idempotent transaction. Retries it during the grace period, unless the error is permanent. */
     <T> T execute(Transaction<T> transaction) throws ShardException {
-        long deadline = System.nanoTime() + graceNanos;
+        return execute(graceNanos, transaction);
+    }
+
+    <T> T execute(long retryNanos, Transaction<T> transaction) throws ShardException {
+        long deadline = System.nanoTime() + retryNanos;
         boolean outcomeUnknown = false;
         while (true) {
             // The pool rolls back a connection that is returned without a commit.
@@ -94,8 +98,9 @@ final class LegacyConnectionPool implements AutoCloseable {
                 connection.commit();
                 return result;
             } catch (SQLException e) {
+                // 28: the login is denied. 3D: no such database. 42: a syntax error or a missing privilege.
                 boolean permanent =
-                        rejectsData(e) || String.valueOf(e.getSQLState()).startsWith("42");
+                        rejectsData(e) || String.valueOf(e.getSQLState()).matches("(28|3D|42).*");
                 if (permanent || System.nanoTime() - deadline >= 0) {
                     Throwable reason = Objects.requireNonNullElse(e.getCause(), e);
                     String message = reason.toString().split("\\R", 2)[0];

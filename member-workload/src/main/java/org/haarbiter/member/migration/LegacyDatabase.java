@@ -49,6 +49,9 @@ final class LegacyDatabase implements MigrationDatabase {
     /** The rows of {@code migration_lock}: this many for accounts, then as many for members. Locked in that order. */
     private static final int LOCK_SLOTS = 256;
 
+    /** Every command ends with the status, also one that an operator runs because this database is down. */
+    private static final long STATUS_GRACE_NANOS = TimeUnit.SECONDS.toNanos(5);
+
     private static final int LOG_PAGE_SIZE = 500;
     private static final int MAX_DUPLICATES = 200_000;
     private static final String SELECT_REQUEST =
@@ -181,7 +184,14 @@ final class LegacyDatabase implements MigrationDatabase {
 
             @Override
             public BindResponse bind(long member, Account account, String token) throws ShardException {
-                return pool.execute(sql -> decide(sql, epoch, member, account, token, true));
+                try {
+                    return pool.execute(sql -> decide(sql, epoch, member, account, token, true));
+                } catch (ShardException e) {
+                    if (!e.outcomeUnknown() && LegacyConnectionPool.rejectsData(e.getCause())) {
+                        throw new LegacyConstraintException(account, e);
+                    }
+                    throw e;
+                }
             }
 
             @Override
@@ -394,7 +404,7 @@ final class LegacyDatabase implements MigrationDatabase {
 
     long countPending() throws ShardException {
         String count = "SELECT COUNT(*) FROM migration_request WHERE pending = 1";
-        return pool.execute(sql -> sql.query(sql.prepare(count), row -> row.getLong(1)))
+        return pool.execute(STATUS_GRACE_NANOS, sql -> sql.query(sql.prepare(count), row -> row.getLong(1)))
                 .get(0);
     }
 

@@ -79,10 +79,13 @@ public final class MigrationController {
             blockers.add("The phase " + state.phase()
                     + " has not finished. If its command is no longer running, run 'member migrate resume'.");
         }
-        long open = needsDecisions(state) ? metadata.countOpenFindings() : 0;
+        // A shifted read may have reported a difference while the cut-over was already running.
+        boolean cutOver = state.phase() == MigrationPhase.CUT_OVER;
+        long open = needsDecisions(state) || cutOver ? metadata.countOpenFindings() : 0;
         if (open > 0) {
-            blockers.add("Findings need a decision (" + open + " open). Run 'member migrate resolve' for each one that"
-                    + " 'member migrate status' lists.");
+            blockers.add("Findings need a decision (" + open + " open). Run "
+                    + (cutOver ? "'member migrate back', then " : "")
+                    + "'member migrate resolve' for each one that 'member migrate status' lists.");
         }
         return blockers;
     }
@@ -100,6 +103,11 @@ public final class MigrationController {
     public void next(String reason, @Nullable Integer percent, boolean complete)
             throws ShardException, InterruptedException {
         MigrationState state = metadata.state();
+        if (complete && state.phase() == MigrationPhase.COMPLETE) {
+            // The previous command may have been killed before it had dropped the tables.
+            runPhase(state);
+            return;
+        }
         MigrationState target = percent == null ? state.next() : state.shiftReads(percent);
         if (complete != (target.phase() == MigrationPhase.COMPLETE)) {
             throw new MigrationException(

@@ -56,7 +56,7 @@ final class MigrationReader implements MemberReader {
             throws ShardException {
         MigrationStateTracker.Lease lease = tracker.lease();
         if (isAuthorityUnknown(lease)) {
-            return newest(caller, id);
+            return newest(caller, id, minVersion, maxStalenessMillis);
         }
         if (!lease.state().phase().legacyDecides()) {
             return shards.member(caller, id, minVersion, bound(lease, maxStalenessMillis));
@@ -69,13 +69,16 @@ final class MigrationReader implements MemberReader {
             throws ShardException, AccountLockedException {
         MigrationStateTracker.Lease lease = tracker.lease();
         if (isAuthorityUnknown(lease)) {
-            for (ReadResult candidate : Arrays.asList(shards.account(caller, account, 0), legacyOwner(account))) {
-                ReadResult member = candidate == null ? null : newest(caller, candidate.member());
+            ReadResult copy = shards.account(caller, account, maxStalenessMillis);
+            for (ReadResult candidate : Arrays.asList(copy, legacyOwner(account))) {
+                ReadResult member =
+                        candidate == null ? null : newest(caller, candidate.member(), 0, maxStalenessMillis);
                 if (member != null && member.body().contains(MemberDocument.entry(account))) {
                     return member;
                 }
             }
-            return null;
+            // An outdated candidate does not show that the account is free.
+            return copy == null || maxStalenessMillis == 0 ? null : account(caller, account, 0);
         }
         if (!lease.state().phase().legacyDecides()) {
             return shards.account(caller, account, bound(lease, maxStalenessMillis));
@@ -101,11 +104,17 @@ final class MigrationReader implements MemberReader {
         return Math.min(maxStalenessMillis, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - lease.termNanos()));
     }
 
-    /** Whichever database is the authority has the higher version. */
-    private @Nullable ReadResult newest(String caller, long id) throws ShardException {
+    /** Whichever database is the authority has the higher version, so that is no staler than the shards' result. */
+    private @Nullable ReadResult newest(String caller, long id, long minVersion, long maxStalenessMillis)
+            throws ShardException {
         ReadResult old = legacyMember(id);
-        ReadResult copy = shards.member(caller, id, 0, 0);
-        return old == null || (copy != null && copy.version() > old.version()) ? copy : old;
+        ReadResult copy = shards.member(caller, id, minVersion, maxStalenessMillis);
+        if (old == null || copy == null) {
+            return old == null ? copy : old;
+        }
+        return copy.version() > old.version()
+                ? copy
+                : new ReadResult(id, old.version(), old.body(), old.source(), copy.stalenessMillis(), copy.degraded());
     }
 
     private @Nullable ReadResult shift(

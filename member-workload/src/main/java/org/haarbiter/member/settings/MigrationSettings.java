@@ -3,7 +3,6 @@ package org.haarbiter.member.settings;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.EnumMap;
-import java.util.Locale;
 import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -33,6 +32,10 @@ public record MigrationSettings(
     /** A named parameter in a statement. PostgreSQL's {@code ::} cast is none. */
     public static final Pattern PARAMETER = Pattern.compile("(?<!:):(member|version|platform|account|after|limit)\\b");
 
+    /** A property, {@code //user:password@host}, or Oracle's {@code user/password@host}. Drivers log the URL. */
+    private static final Pattern URL_PASSWORD =
+            Pattern.compile("(?i)(password|pwd)\\d?\\s*=|//[^/;?]*:[^/;?]*@|^jdbc:oracle:\\w+:[^/@]+/");
+
     private static final Pattern SQL = Pattern.compile("(?s).+");
 
     /** The statements that adapt the service to a legacy schema; conf/member-migration.yaml describes each. */
@@ -58,7 +61,7 @@ public record MigrationSettings(
     static MigrationSettings read(SettingsSection section) {
         String url = section.string("url");
         section.check(
-                url.startsWith("jdbc:") && !url.toLowerCase(Locale.ROOT).contains("password="),
+                url.startsWith("jdbc:") && !URL_PASSWORD.matcher(url).find(),
                 "url",
                 "not shown",
                 "must start with 'jdbc:', and leave the password to 'credentials-file'");

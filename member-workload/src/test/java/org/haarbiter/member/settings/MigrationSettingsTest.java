@@ -34,6 +34,14 @@ class MigrationSettingsTest {
         assertThat(read(sample, text -> text).migration()).isNotNull();
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"mysql://app:hunter2@db/crm", "oracle:thin:app/hunter2@db", "sqlserver://db;PWD=hunter2"})
+    void rejectsPasswordInOtherUrlForms(String url) {
+        assertThatThrownBy(() -> read("member-migration.yaml", text -> text.replaceFirst("postgresql:[^\"]+", url)))
+                .hasMessageContaining("credentials-file")
+                .hasMessageNotContaining("hunter2");
+    }
+
     @Test
     void rejectsMissingParameterAndPasswordInUrl() {
         assertThatThrownBy(() -> read(

@@ -2,6 +2,7 @@ package org.haarbiter.system.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assertions.assertTimeout;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -11,11 +12,13 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.Connection;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -37,10 +40,18 @@ import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.MemberWriter;
 import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.derived.DerivedStoreException;
+import org.haarbiter.member.derived.DerivedStores;
+import org.haarbiter.member.derived.MemberDocument;
+import org.haarbiter.member.derived.RedisCache;
 import org.haarbiter.member.migration.MigrationRouter;
+import org.haarbiter.member.migration.core.MigrationFinding;
 import org.haarbiter.member.migration.core.MigrationPhase;
 import org.haarbiter.member.migration.core.MigrationState;
 import org.haarbiter.member.migration.core.StaleEpochException;
+import org.haarbiter.member.read.MemberReader;
+import org.haarbiter.member.read.ReadResult;
+import org.haarbiter.member.read.Source;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.MemberVersion;
 import org.haarbiter.member.store.MigrationMetadata.OpenFinding;
@@ -51,8 +62,12 @@ import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ReplicatedGroup;
+import org.haarbiter.testkit.SentinelProcess;
+import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.LegacyFixture;
 import org.junit.jupiter.api.BeforeAll;
@@ -87,6 +102,7 @@ class MemberMigrationStepsIT {
     private SqlServer mysql;
     private LegacyFixture legacy;
     private ShardStore shards;
+    private RedisCache cache;
     private ChildProcess service;
 
     @BeforeAll
@@ -100,13 +116,15 @@ class MemberMigrationStepsIT {
         mysql = group.primary();
         mysql.executeAsRoot(
                 "CREATE USER member IDENTIFIED BY 'secret-legacy'", "GRANT ALL ON `member\\_%`.* TO member");
-        // No cache listens there, so its entries stay in the outbox.
+        startCache(workDir);
+        // No cache listens in the south, so its entries stay in the outbox.
         String plain = """
                 listen: "%s"
                 credentials-file: legacy-credentials.yaml
                 site: north
                 caches:
-                  north: {sentinels: ["127.0.0.1:9"], group: cache, credentials-file: legacy-credentials.yaml}
+                  north: {sentinels: ["127.0.213.2:24317"], group: cache, credentials-file: cache-credentials.yaml}
+                  south: {sentinels: ["127.0.0.1:9"], group: absent, credentials-file: cache-credentials.yaml}
                 groups:
                   a: {writes: 127.0.213.1, port: 24316, buckets: 0-4095, schemas: 2}
                 """.formatted(LISTEN);
@@ -115,6 +133,8 @@ class MemberMigrationStepsIT {
         settings = MemberSettings.read(config);
         assertThat(run(config, "schema")).isZero();
         shards = SHARED.add(new ShardStore(settings, 60_000));
+        cache = Objects.requireNonNull(
+                SHARED.add(new DerivedStores(settings)).caches().get("cache-north"));
         service = SHARED.add(new ChildProcess(
                 "member",
                 Host.local(),
@@ -129,6 +149,26 @@ class MemberMigrationStepsIT {
         service.start();
     }
 
+    private static void startCache(Path workDir) throws Exception {
+        HostPort address = new HostPort("127.0.213.1", 24_317);
+        SHARED.add(ReplicatedGroup.start(List.of(ServerSpec.of("redis", address, 1, workDir)), RedisServer::new))
+                .enableWritesManually();
+        SentinelProcess sentinel = SHARED.add(new SentinelProcess(
+                "sentinel",
+                new HostPort("127.0.213.2", 24_317),
+                Host.local(),
+                workDir,
+                List.of(SentinelProcess.MonitoredGroup.of("cache", address, 60_000)),
+                List.of()));
+        sentinel.start();
+        sentinel.awaitReady(TIMEOUT);
+        Path login = Files.writeString(
+                workDir.resolve("cache-credentials.yaml"),
+                "user: %s\npassword: %s\n"
+                        .formatted(TestAccount.APPLICATION.user(), TestAccount.APPLICATION.password()));
+        Files.setPosixFilePermissions(login, PosixFilePermissions.fromString("rw-------"));
+    }
+
     @Test
     @Order(1)
     void servesFromLegacyDatabaseWithoutUniqueIndex() throws Exception {
@@ -141,6 +181,10 @@ class MemberMigrationStepsIT {
         write("DELETE /members/11/accounts/wechat/wx11", 200);
         write("PUT /members/10/accounts/mail/bob", 409);
         write("PUT /members/999/accounts/mail/x", 404);
+        legacy.server().execute("ALTER TABLE login ALTER login_name TYPE VARCHAR(20)");
+        HttpResponse<String> tooLong = send("PUT /members/10/accounts/mail/" + "x".repeat(21), "long-key");
+        assertThat(tooLong.statusCode()).isEqualTo(400);
+        assertThat(tooLong.body()).contains("must fit the legacy database");
 
         ExecutorService threads = Executors.newFixedThreadPool(8);
         SHARED.<AutoCloseable>add(threads::shutdownNow);
@@ -160,6 +204,11 @@ class MemberMigrationStepsIT {
             assertThatThrownBy(() -> unaware.members().create(1, "x")).hasMessageContaining("migration");
         }
         assertThat(run(config, "audit --repair")).isEqualTo(REJECTED);
+        Path wrongLogin = Files.writeString(
+                config.resolveSibling("wrong-login.yaml"),
+                Files.readString(config).replace("  credentials-file: legacy-", "  credentials-file: cache-"));
+        assertThat(assertTimeout(Duration.ofSeconds(55), () -> run(wrongLogin, "migrate scan")))
+                .isNotZero();
     }
 
     @Test
@@ -183,9 +232,17 @@ class MemberMigrationStepsIT {
                         "similar-name 9 bob");
         migrate("next", "pause");
         assertRejected("next");
+        // As after an earlier attempt, the cache has an old version, which only the copy can replace.
+        legacy.server().execute("UPDATE customer SET revision = 2 WHERE customer_no = 99");
+        Polling.await("the cache takes a write", TIMEOUT)
+                .ignoreExceptionsInstanceOf(DerivedStoreException.class)
+                .untilAsserted(() -> cache.put(List.of(MemberDocument.of(new MemberProfile(99, 1, List.of())))));
         migrate("resume", "next");
-        assertThat(shards.outbox().pending(settings.shards().ofMember(99), "cache-north", -1, 200))
-                .contains(new MemberVersion(99, 1));
+        assertThat(shards.outbox().pending(settings.shards().ofMember(99), "cache-south", -1, 200))
+                .contains(new MemberVersion(99, 2));
+        Polling.await("the cache knows the copied version", TIMEOUT)
+                .ignoreExceptionsInstanceOf(DerivedStoreException.class)
+                .until(() -> cache.versions(List.of("99")), Map.of("99", 2L)::equals);
 
         Map<String, Long> ids = findings();
         assertRejected(
@@ -224,7 +281,10 @@ class MemberMigrationStepsIT {
         Polling.await("the shards serve reads", TIMEOUT)
                 .until(
                         () -> get("/accounts/wechat/edited").headers().firstValue("Source"),
-                        Optional.of("shard")::equals);
+                        source -> !source.equals(Optional.of("legacy")));
+        Polling.await("the cache serves a copied member", TIMEOUT)
+                .pollInterval(Duration.ofMillis(200))
+                .until(() -> get("/members/99").headers().firstValue("Source"), Optional.of("cache")::equals);
         legacy.server().execute("UPDATE login SET login_name = 'late' WHERE login_name = 'wx23'");
         Polling.await("a shifted read reports the difference", TIMEOUT)
                 .pollInterval(Duration.ofMillis(200))
@@ -276,8 +336,7 @@ class MemberMigrationStepsIT {
         Account contested = new Account("mail", "contested");
         Path patient = Files.writeString(
                 config.resolveSibling("patient.yaml"), Files.readString(config) + "retry-timeout-millis: 60000\n");
-        MemberWriter direct =
-                new ShardWriter(shards.members(), new Bindings(shards.bindings(), MemberServer::logUnfinished));
+        MemberWriter direct = directWriter();
         try (MigrationRouter instance = new MigrationRouter(MemberSettings.read(patient), shards, direct, id -> {});
                 Connection blocker = legacy.server().connect();
                 Statement statement = blocker.createStatement()) {
@@ -308,6 +367,44 @@ class MemberMigrationStepsIT {
 
     @Test
     @Order(7)
+    void instanceStartedDuringOutageServesDegradedReads() throws Exception {
+        assertPhase(MigrationPhase.CUT_OVER);
+        Account account = new Account("wechat", "wx13");
+        MemberReader onlyCache = new MemberReader() {
+            @Override
+            public ReadResult member(String caller, long id, long minVersion, long bound) throws ShardException {
+                if (bound < 20_000) {
+                    throw new ShardException("a", false, "the primary is down", null);
+                }
+                MemberDocument document = MemberDocument.of(new MemberProfile(id, 1, List.of(account)));
+                return new ReadResult(id, 1, document.body(), Source.CACHE, 20_000, true);
+            }
+
+            @Override
+            public ReadResult account(String caller, Account name, long bound) throws ShardException {
+                return member(caller, 13, 0, bound);
+            }
+        };
+        MemberSettings isolated = MemberSettings.read(Files.writeString(
+                config.resolveSibling("isolated.yaml"),
+                Files.readString(config).replace("port: 24316", "port: 9") + "retry-timeout-millis: 60000\n"));
+        try (ShardStore down = new ShardStore(isolated, 0);
+                MigrationRouter instance = new MigrationRouter(isolated, down, directWriter(), id -> {})) {
+            MemberReader reader = instance.reader(onlyCache);
+
+            assertThat(Stream.of(reader.member("app", 13, 0, 60_000), reader.account("app", account, 60_000)))
+                    .allMatch(found -> found.member() == 13 && found.degraded() && found.stalenessMillis() == 20_000);
+            assertThatThrownBy(() -> reader.member("app", 13, 0, 0)).hasMessage("the primary is down");
+            assertThatThrownBy(() -> instance.create(778, "blind")).hasMessageContaining("cannot confirm");
+        }
+    }
+
+    private MemberWriter directWriter() {
+        return new ShardWriter(shards.members(), new Bindings(shards.bindings(), MemberServer::logUnfinished));
+    }
+
+    @Test
+    @Order(8)
     void rollbackKeepsWritesMadeWhileLegacyDatabaseWasDown() throws Exception {
         assertPhase(MigrationPhase.CUT_OVER);
         legacy.server()
@@ -327,6 +424,7 @@ class MemberMigrationStepsIT {
         write("PUT /members/41/accounts/wechat/wx42", 200);
         write("PUT /members/42/accounts/wechat/wx41", 200);
         write("PUT /members/44/accounts/mail/forbidden", 200);
+        assertTimeout(Duration.ofSeconds(55), () -> migrate("resume"), "the status must not wait for the database");
         legacy.server().start();
         assertRejected("back");
         write("DELETE /members/44/accounts/mail/forbidden", 200);
@@ -356,12 +454,19 @@ class MemberMigrationStepsIT {
     }
 
     @Test
-    @Order(8)
+    @Order(9)
     void secondAttemptCompletes() throws Exception {
         assertPhase(MigrationPhase.LEGACY);
         write("PUT /members/46/accounts/mail/late", 200);
         migrate("next", "next", "next", "next --percent 100", "next");
         assertRejected("next");
+        shards.migrationMetadata().addFindings(List.of(MigrationFinding.difference(47)));
+        assertRejected("next --complete");
+        migrate("back", "next", "next --complete");
+        try (MigrationShards killed = shards.openMigrationShards()) {
+            // As if the command had been killed before it dropped them.
+            killed.createTables();
+        }
         migrate("next --complete");
         assertRejected("back");
 

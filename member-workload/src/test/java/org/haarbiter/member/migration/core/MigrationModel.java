@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.haarbiter.member.core.Account;
@@ -48,7 +49,9 @@ final class MigrationModel {
         /** Claims from before a rollback still count. */
         CLAIMS_WITHOUT_TERM,
         /** Members are mirrored, but the results of requests are not. */
-        NO_RESULTS
+        NO_RESULTS,
+        /** The cleanup of an abandoned reservation also settles the mirrored owner that has replaced it. */
+        CLEANUP_OF_ANY_OWNER
     }
 
     private static final Account ACCOUNT = new Account("wechat", "anna");
@@ -168,6 +171,23 @@ final class MigrationModel {
             List<LoggedRequest> page = new Database(state.phase().legacyDecides() ? LEGACY : SHARDS).pending(null);
             if (!page.isEmpty()) {
                 protocol.mirror(state, page);
+            }
+        };
+    }
+
+    /** An instance's periodic cleanup, which knows nothing of the migration, finds a reservation and settles it. */
+    Task cleanUp() {
+        return () -> {
+            ShardSteps steps = new ShardSteps(new Database(SHARDS), 0);
+            Owner listed = steps.owner(ACCOUNT);
+            if (listed == null || listed.settled()) {
+                return;
+            }
+            Bindings bindings = new Bindings(steps, (account, e) -> {});
+            if (variant == Variant.CLEANUP_OF_ANY_OWNER) {
+                bindings.settle(ACCOUNT);
+            } else {
+                bindings.settleReservation(ACCOUNT);
             }
         };
     }
@@ -430,12 +450,19 @@ final class MigrationModel {
 
         @Override
         public @Nullable Owner owner(Account account) {
-            throw new UnsupportedOperationException("only reads and the cleanup use it");
+            return search.step("read the owner", world -> Optional.ofNullable((Owner) world.get(OWNER)))
+                    .orElse(null);
         }
 
         @Override
         public TokenState resolveToken(long id, Account account, String token) {
-            throw new UnsupportedOperationException("only the cleanup uses it");
+            return search.step("resolve " + token, world -> {
+                if (token.equals(world.get("token" + id))) {
+                    return TokenState.BOUND;
+                }
+                world.putIfAbsent(SHARDS + "-result-" + token, new BindResponse(Bindings.Result.VOID, 0));
+                return TokenState.USED;
+            });
         }
 
         @Override

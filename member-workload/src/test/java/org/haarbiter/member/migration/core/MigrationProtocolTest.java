@@ -24,7 +24,9 @@ class MigrationProtocolTest {
         /** The account moves during a rollback and a second cut-over. */
         ROLLBACK_AND_RETURN,
         /** An instance releases the hold while the command, which it takes for dead, continues. */
-        ABANDONED_HOLD
+        ABANDONED_HOLD,
+        /** A rollback fences a request, whose reservation is cleaned up while another member binds the account. */
+        FENCED_RESERVATION
     }
 
     private static Outcome search(Scenario scenario, MigrationModel model) {
@@ -64,6 +66,13 @@ class MigrationProtocolTest {
                 model.search.run(
                         MigrationModel.world(MigrationPhase.SHIFT_READS, true),
                         List.of(List.of(next, next, next), List.of(unbind1), List.of(release, bind2)));
+            case FENCED_RESERVATION ->
+                model.search.run(
+                        MigrationModel.world(MigrationPhase.CUT_OVER, false),
+                        List.of(
+                                List.of(back, back, back, next, next, next),
+                                List.of(bind1, bind2),
+                                List.of(model.cleanUp())));
         };
     }
 
@@ -94,6 +103,7 @@ class MigrationProtocolTest {
         "NO_VERSION_CHECK, MOVE_DURING_COPY, a committed write is lost",
         "NO_CLAIMS, MOVE_DURING_COPY, the owner row is wrong",
         "CLAIMS_WITHOUT_TERM, ROLLBACK_AND_RETURN, the owner row is wrong",
+        "CLEANUP_OF_ANY_OWNER, FENCED_RESERVATION, the owner row is wrong",
         "NO_RESULTS, RACE_DURING_CUT_OVER, a key has two results"
     })
     void unsafeVariantHasCounterexample(Variant variant, Scenario scenario, String violation) {
