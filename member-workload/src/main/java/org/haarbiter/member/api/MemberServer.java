@@ -199,9 +199,16 @@ public final class MemberServer implements AutoCloseable {
     public void reload(Path file) {
         try {
             MemberSettings changed = MemberSettings.read(file);
-            // An empty file is valid for a consumer, but here it would turn authentication off.
+            // An empty file is valid for a consumer, but here it would reset the limits.
             if (changed.groups().isEmpty()) {
                 throw new SettingsException(file + ": groups: missing (required by 'member serve')", null);
+            }
+            // A file that is cut off before this section is still valid.
+            if (changed.traffic().byDigest().isEmpty()
+                    && !limits.rules().byDigest().isEmpty()) {
+                throw new SettingsException(
+                        file + ": callers: missing (must list a caller; turning authentication off needs a restart)",
+                        null);
             }
             limits.apply(changed.traffic());
             Logging.apply(changed.log());

@@ -170,6 +170,7 @@ class MemberServerTest {
         writeTokens("a", "the-token-of-orders");
         writeTokens("short", "secret");
         for (String callers : List.of(
+                "",
                 "{",
                 "x: {token-file: missing, rate: 1}",
                 "x: {token-file: short, rate: 1}",
