@@ -13,8 +13,11 @@ import org.jspecify.annotations.Nullable;
 public record Account(String platform, String name) {
     private static final Pattern PLATFORM = Pattern.compile("[a-z0-9][a-z0-9-]{0,19}");
 
+    /** Invisible characters that Unicode classifies as letters, marks or symbols, such as the Hangul fillers. */
+    private static final String BLANKS = "\\x{34F}\\x{115F}\\x{1160}\\x{17B4}\\x{17B5}\\x{2800}\\x{3164}\\x{FFA0}";
+
     /** Excludes Unicode's separators, control and format characters, which make different names look the same. */
-    private static final Pattern NAME = Pattern.compile("[^\\p{Z}\\p{Cc}\\p{Cf}\\p{Cs}/]{1,100}");
+    private static final Pattern NAME = Pattern.compile("[^\\p{Z}\\p{Cc}\\p{Cf}\\p{Cs}" + BLANKS + "/]{1,100}");
 
     /** Returns the client-facing error for an invalid platform or name; null if both are valid. */
     public static @Nullable String validationError(String platform, String name) {
