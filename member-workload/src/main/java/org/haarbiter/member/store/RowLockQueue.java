@@ -19,8 +19,11 @@ final class RowLockQueue {
                     "member_lock_conflicts_total", "The operations that failed because a row was locked or busy.")
             .register();
 
-    private static final int MAX_WAITERS = 64;
-    private static final int MAX_WAITERS_PER_ROW = MAX_WAITERS / 2;
+    private static final int MAX_WAITERS = 96;
+
+    /** More than the default of {@code rate-limits.per-subject}, so that a burst within that limit gets no 503. */
+    private static final int MAX_WAITERS_PER_ROW = 64;
+
     private static final long MIN_TIMEOUT_NANOS = 1_000_000_000;
     private static final long MIN_PAUSE_NANOS = 2_000_000;
     private static final long MAX_PAUSE_NANOS = 100_000_000;
