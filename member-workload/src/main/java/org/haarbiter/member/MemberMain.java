@@ -585,6 +585,12 @@ public final class MemberMain implements Runnable {
             @Option(names = "--group", paramLabel = "NAME", description = "Audit only this group's shards.") @Nullable
                     String group,
             @Option(
+                            names = "--checkpoint",
+                            paramLabel = "FILE",
+                            description = "Save the progress in this file, and resume from it if it exists.")
+                    @Nullable
+                    Path checkpoint,
+            @Option(
                             names = "--wait",
                             paramLabel = "SECONDS",
                             defaultValue = "" + ConsistencyAudit.RECHECK_DELAY_SECONDS,
@@ -592,6 +598,9 @@ public final class MemberMain implements Runnable {
                                     "The delay before findings are rechecked, to exclude requests in progress (default: ${DEFAULT-VALUE}).")
                     int waitSeconds)
             throws ShardException, DerivedStoreException, IOException, InterruptedException {
+        if (waitSeconds < 0) {
+            throw usageError("--wait " + waitSeconds + " (must be 0 or more)");
+        }
         if (repair) {
             checkRepairAllowed();
         }
@@ -604,7 +613,7 @@ public final class MemberMain implements Runnable {
                 throw usageError("--group " + group + " (must be a group in " + config + ")");
             }
             AuditReport report = new ShardAuditor(settings.audit(), audit, repair, Duration.ofSeconds(waitSeconds))
-                    .auditAll(selected);
+                    .auditAll(selected, checkpoint);
             print(report, report.text());
             return !report.passed() ? EXIT_FAILED : report.unchecked().isEmpty() ? 0 : EXIT_UNREACHABLE;
         });

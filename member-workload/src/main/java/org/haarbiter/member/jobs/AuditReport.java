@@ -1,8 +1,10 @@
 package org.haarbiter.member.jobs;
 
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
 import org.haarbiter.member.jobs.ConsistencyAudit.StaleMember;
@@ -27,12 +29,12 @@ public record AuditReport(
         Map<String, String> unchecked,
         boolean truncated) {
 
-    /** Collects the batches of all shards. Thread-safe. */
+    /** Collects the batches of all shards. A resumed audit may repeat a batch. Thread-safe. */
     static final class Builder {
-        private final List<Finding> fixed = new ArrayList<>();
-        private final List<Finding> unresolved = new ArrayList<>();
-        private final List<StaleMember> stale = new ArrayList<>();
-        private final List<Anomaly> anomalies = new ArrayList<>();
+        private final Set<Finding> fixed = new LinkedHashSet<>();
+        private final Set<Finding> unresolved = new LinkedHashSet<>();
+        private final Set<StaleMember> stale = new LinkedHashSet<>();
+        private final Set<Anomaly> anomalies = new LinkedHashSet<>();
         private final Map<String, String> unchecked = new TreeMap<>();
         private final boolean repair;
 
@@ -50,6 +52,13 @@ public record AuditReport(
             batch.failures.forEach(this::addFailure);
         }
 
+        synchronized void addFindings(AuditReport earlier) {
+            fixed.addAll(earlier.fixed());
+            unresolved.addAll(earlier.unresolved());
+            stale.addAll(earlier.stale());
+            anomalies.addAll(earlier.anomalies());
+        }
+
         synchronized void addFailure(String dependency, Exception failure) {
             unchecked.putIfAbsent(dependency, String.valueOf(failure.getMessage()));
         }
@@ -59,7 +68,14 @@ public record AuditReport(
         }
 
         synchronized AuditReport build() {
-            return new AuditReport(fixed, unresolved, stale, repair, anomalies, unchecked, isFull());
+            return new AuditReport(
+                    List.copyOf(fixed),
+                    List.copyOf(unresolved),
+                    List.copyOf(stale),
+                    repair,
+                    List.copyOf(anomalies),
+                    new TreeMap<>(unchecked),
+                    isFull());
         }
     }
 

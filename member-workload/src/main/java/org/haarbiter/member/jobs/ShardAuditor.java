@@ -1,5 +1,6 @@
 package org.haarbiter.member.jobs;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,12 +11,14 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.jobs.ConsistencyAudit.Finding;
 import org.haarbiter.member.jobs.ConsistencyAudit.StaleMember;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.AuditCursor;
+import org.jspecify.annotations.Nullable;
 
 /** Audits shards in throttled batches, whose memory use does not depend on the size of a shard. Thread-safe. */
 public final class ShardAuditor {
@@ -40,39 +43,47 @@ public final class ShardAuditor {
         this.recheckDelay = recheckDelay;
     }
 
-    /** Audits these shards in parallel, from their first rows. The report names what was unavailable. */
-    public AuditReport auditAll(List<Shard> shards) throws InterruptedException {
-        AuditReport.Builder report = new AuditReport.Builder(repair);
+    /**
+     * Audits these shards in parallel. The report names what was unavailable.
+     *
+     * @param checkpointFile saves the progress, and is deleted when the audit is complete; null to save nothing
+     * @throws SettingsException if the file belongs to another audit, or cannot be read or written
+     */
+    public AuditReport auditAll(List<Shard> shards, @Nullable Path checkpointFile) throws InterruptedException {
+        AuditCheckpoint checkpoint = new AuditCheckpoint(checkpointFile, shards, repair);
         ExecutorService threads = Executors.newFixedThreadPool(settings.threads(), DaemonThreads.factory("audit"));
         try {
             List<Callable<Shard>> tasks = new ArrayList<>();
             shards.forEach(shard -> tasks.add(() -> {
-                auditShard(shard, report);
+                auditShard(shard, checkpoint);
                 return shard;
             }));
             for (Future<Shard> future : threads.invokeAll(tasks)) {
                 Object unused = future.get();
             }
-            return report.build();
+            return checkpoint.finish();
         } catch (ExecutionException e) {
+            if (e.getCause() instanceof SettingsException cause) {
+                throw cause;
+            }
             throw new IllegalStateException("the audit failed: " + e.getCause(), e);
         } finally {
             threads.shutdownNow();
         }
     }
 
-    private void auditShard(Shard shard, AuditReport.Builder report) throws InterruptedException {
-        AuditCursor cursor = AuditCursor.START;
+    private void auditShard(Shard shard, AuditCheckpoint checkpoint) throws InterruptedException {
+        AuditCursor cursor = checkpoint.cursor(shard);
         try {
-            while (!cursor.isDone() && !report.isFull()) {
+            while (!cursor.isDone() && !checkpoint.report.isFull()) {
                 long startNanos = System.nanoTime();
                 AuditBatch batch = auditBatch(shard, cursor);
-                report.add(batch);
+                checkpoint.add(batch);
                 cursor = batch.cursor;
                 throttle(batch, startNanos);
             }
         } catch (ShardException e) {
-            report.addFailure("group " + e.group(), e);
+            checkpoint.report.addFailure("group " + e.group(), e);
         }
     }
 

@@ -191,7 +191,7 @@ class MemberShardsIT {
     private static AuditReport runAudit(MemberSettings settings, ConsistencyAudit audit, boolean repair)
             throws InterruptedException {
         AuditReport report = new ShardAuditor(settings.audit(), audit, repair, Duration.ZERO)
-                .auditAll(settings.shards().shards());
+                .auditAll(settings.shards().shards(), null);
         assertThat(report.unchecked()).isEmpty();
         return report;
     }

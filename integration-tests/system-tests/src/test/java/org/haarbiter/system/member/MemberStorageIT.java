@@ -38,9 +38,12 @@ import org.haarbiter.member.jobs.ShardAuditor;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.ChildProcess;
+import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.ReplicatedGroup;
 import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.cluster.Checkout;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -320,12 +323,53 @@ class MemberStorageIT {
             await("the unavailable shard is overdue", () -> metric("member_audit_overdue_shards") == 1);
         }
 
+        Path checkpoint = SHARED.workDir().resolve("outage.json");
         AuditReport report =
-                service.auditor().auditAll(service.settings.shards().shards());
+                service.auditor().auditAll(service.settings.shards().shards(), checkpoint);
         assertThat(report.text()).contains("not checked: group down (", "there may be more");
         assertThat(run(healthy.file, "audit", "--group", "down", "--wait", "0", "-o", "json"))
                 .isEqualTo(1);
         assertThat(run(healthy.file, "audit", "--group", "none")).isEqualTo(2);
+        assertThat(run(healthy.file, "audit", "--wait", "-1")).isEqualTo(2);
+
+        // The next run also checks the rows that the available group skipped.
+        server().executeAsRoot("DELETE FROM member_down_0.owner");
+        assertThat(checkpoint).exists();
+        assertThat(run(healthy.file, "audit", "--repair", "--wait", "0", "--checkpoint", checkpoint.toString()))
+                .isZero();
+        assertThat(healthy.audit.run()).isEmpty();
+    }
+
+    @Test
+    void killedManualAuditResumesWithItsFindings() throws Exception {
+        Service slow = create("manual", "audit: {threads: 16, rows-per-second: 1}");
+        slow.createMembers(9);
+        for (int member = 1; member <= 9; member++) {
+            slow.bind(member, new Account("p", "a" + member));
+        }
+        server().executeAsRoot("DELETE FROM member_manual_0.owner WHERE member_id IN (1, 9)");
+        Path checkpoint = SHARED.workDir().resolve("manual.json");
+        String option = "--checkpoint=" + checkpoint;
+        try (ChildProcess audit = new ChildProcess(
+                "audit",
+                Host.local(),
+                List.of(Checkout.launcher("member"), "--config=" + slow.file, "audit", "--repair", "--wait=0", option),
+                SHARED.workDir().resolve("audit.log"))) {
+            audit.start();
+            await(
+                    "the first row is saved",
+                    () -> Files.exists(checkpoint)
+                            && Files.readString(checkpoint).contains("MISSING_OWNER"));
+        }
+        server().executeAsRoot("DELETE FROM member_manual_0.owner WHERE member_id=1");
+
+        Service fast = create("manual", "");
+        assertThat(run(fast.file, "audit", option)).as("without --repair").isEqualTo(2);
+        assertThat(run(fast.file, "audit", "--checkpoint=" + slow.file)).isEqualTo(2);
+        AuditReport report = fast.auditor().auditAll(fast.settings.shards().shards(), checkpoint);
+        assertThat(report.fixed()).extracting(ConsistencyAudit.Finding::member).containsExactly(1L, 9L);
+        assertThat(fast.audit.run()).as("the first row was not checked again").hasSize(1);
+        assertThat(checkpoint).doesNotExist();
     }
 
     /** The parts of one service instance. */
