@@ -48,9 +48,10 @@ final class GroupMonitor implements AutoCloseable {
     private void poll(String group) {
         try {
             lockedAccounts.put(group, Set.copyOf(shards.lockedAccounts(group, MAX_LOCKED)));
-            if (!shards.isImpaired(group)) {
-                healthyNanos.put(group, System.nanoTime());
-            }
+            // A slow response counts too: that primary still rebinds accounts, and can serve the reads itself.
+            healthyNanos.put(group, System.nanoTime());
+            // Starts the trial call of an open breaker, so that it closes without client reads.
+            boolean unused = shards.isImpaired(group);
             shards.writeHeartbeat(group, INTERVAL_MILLIS / 2);
             failingGroups.remove(group);
         } catch (ShardException | RuntimeException e) {

@@ -33,7 +33,7 @@ interface ReadSources extends AutoCloseable {
     /** Whether a group's primary is down or slow. */
     boolean isImpaired(String group);
 
-    /** The time since the group's primary last responded promptly; very large if it never has. */
+    /** The time since the group's primary last responded, however slowly; very large if it never has. */
     long millisSinceHealthy(String group);
 
     /** Asynchronously caches a member and its accounts. */

@@ -173,6 +173,29 @@ class MemberReadsIT {
     }
 
     @Test
+    void slowPrimaryIsPreferredToReplicaFarBehind() throws Exception {
+        serve(REPLICAS);
+        awaitAllFrom("replica");
+        String account = "/accounts/login/user-0";
+        primaryA.delay(200);
+        primaryB.delay(200);
+        try {
+            mysql.get(1).executeAsRoot("STOP REPLICA SQL_THREAD");
+            await("the lagging replica is read").until(() -> isDegraded(get(account)));
+            // Saves most of the wait for a lag of 30 s.
+            mysql.get(1)
+                    .executeAsRoot(
+                            "SET GLOBAL super_read_only=OFF",
+                            "SET sql_log_bin=OFF",
+                            "UPDATE member_a_0.heartbeat SET millis=millis-24000",
+                            "UPDATE member_b_0.heartbeat SET millis=millis-24000");
+            await("the slow primary is read").until(() -> source(get(account)).equals("shard"));
+        } finally {
+            mysql.get(1).executeAsRoot("START REPLICA SQL_THREAD");
+        }
+    }
+
+    @Test
     void cacheServesGroupThatIsDown() throws Exception {
         serve(PRIMARIES + UnmanagedMemberStack.CACHE);
         awaitAllFrom("cache");
