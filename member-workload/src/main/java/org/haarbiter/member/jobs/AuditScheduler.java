@@ -6,8 +6,6 @@ import com.github.kagkarlsson.scheduler.jdbc.MySQL8JdbcCustomization;
 import com.github.kagkarlsson.scheduler.task.helper.RecurringTask;
 import com.github.kagkarlsson.scheduler.task.helper.Tasks;
 import com.github.kagkarlsson.scheduler.task.schedule.FixedDelay;
-import java.sql.Connection;
-import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -15,7 +13,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
-import javax.sql.DataSource;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
@@ -73,7 +70,7 @@ public final class AuditScheduler implements AutoCloseable {
                 .startTasks(task)
                 .tableName(shard.schema() + ".job")
                 // Autodetection would pick the wrong database type if the server does not respond immediately.
-                .jdbcCustomization(new MySQL8JdbcCustomization(false))
+                .jdbcCustomization(new MySQL8JdbcCustomization(true))
                 // The default is the host name, which two instances on one host would share.
                 .schedulerName(new SchedulerName.Fixed(UUID.randomUUID().toString()))
                 .threads(1)
@@ -93,7 +90,7 @@ public final class AuditScheduler implements AutoCloseable {
 
     /** Waits for the group, because a scheduler registers its tasks only at startup. */
     private void startWhenReachable(Shard shard, Scheduler scheduler) {
-        while (!isReachable(shards.dataSource(shard))) {
+        while (!isReachable(shard)) {
             if (Thread.currentThread().isInterrupted()) {
                 return;
             }
@@ -102,11 +99,12 @@ public final class AuditScheduler implements AutoCloseable {
         scheduler.start();
     }
 
-    /** Whether the group responds. Leaves a connection in the pool for the scheduler. */
-    private static boolean isReachable(DataSource dataSource) {
-        try (Connection connection = dataSource.getConnection()) {
-            return connection.isValid(1);
-        } catch (SQLException e) {
+    /** Whether the shard responds and has its tables. Leaves a connection in the pool for the scheduler. */
+    private boolean isReachable(Shard shard) {
+        try {
+            shards.ping(shard);
+            return true;
+        } catch (ShardException e) {
             LOG.info("cannot start an audit scheduler yet: {}", e.getMessage());
             return false;
         }

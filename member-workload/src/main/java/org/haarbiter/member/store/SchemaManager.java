@@ -10,6 +10,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.member.core.Shard;
@@ -25,6 +26,7 @@ import org.slf4j.LoggerFactory;
 public final class SchemaManager {
     private static final Logger LOG = LoggerFactory.getLogger(SchemaManager.class);
     private static final int THREADS = 8;
+    private static final long CHECK_RETRY_MILLIS = 500;
     private static final Duration NO_TIMEOUT = Duration.ofNanos(Long.MAX_VALUE);
 
     /** Longer than a failover. */
@@ -47,9 +49,22 @@ public final class SchemaManager {
      * before their first use, so that the service can start during an outage.
      */
     public void checkReachable(Duration timeout) throws ShardException, InterruptedException {
+        long startNanos = System.nanoTime();
+        // On a busy host, the first connection of a process can outlast the retry timeout.
+        Duration remaining = timeout;
+        while (!remaining.isNegative() && !checkOnce(remaining)) {
+            TimeUnit.MILLISECONDS.sleep(CHECK_RETRY_MILLIS);
+            remaining = timeout.minusNanos(System.nanoTime() - startNanos);
+        }
+    }
+
+    /** Returns whether any shard was checked. */
+    private boolean checkOnce(Duration timeout) throws ShardException, InterruptedException {
+        AtomicBoolean checked = new AtomicBoolean();
         forEachShard(timeout, shard -> {
             try {
                 Object unused = executor.autoCommit(shard, connection -> shard);
+                checked.set(true);
             } catch (ShardException e) {
                 if (e.getCause() instanceof SettingsException invalid) {
                     throw invalid;
@@ -57,6 +72,7 @@ public final class SchemaManager {
                 LOG.info("cannot check the schema of {} yet: {}", shard, e.getMessage());
             }
         });
+        return checked.get();
     }
 
     /** Checks that every shard can be upgraded, without changing anything. */

@@ -21,6 +21,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.MemberMain;
 import org.haarbiter.member.api.MemberServer;
@@ -186,6 +189,30 @@ class MemberStorageIT {
         assertThat(run(file, "schema")).isEqualTo(2);
         server().executeAsRoot("DROP TABLE " + history);
         assertRejected(file, "tables without a schema version");
+    }
+
+    @Test
+    void startupWaitsForFirstConnectionAndAuditWaitsForSchema() throws Exception {
+        Service service = new Service(settings(group("early", "0-4095"), ""), 0);
+        FutureTask<String> check = new FutureTask<>(() -> {
+            service.shards.schemas().checkReachable(Duration.ofMinutes(1));
+            return "passed";
+        });
+        server().executeAsRoot("SET GLOBAL offline_mode=ON");
+        try {
+            new Thread(check).start();
+            assertThatThrownBy(() -> check.get(2, TimeUnit.SECONDS)).isInstanceOf(TimeoutException.class);
+        } finally {
+            server().executeAsRoot("SET GLOBAL offline_mode=OFF");
+        }
+        assertThatThrownBy(check::get).hasMessageContaining("schema version 0");
+
+        register(service.scheduler(Duration.ofDays(1))).start();
+        assertThat(run(service.file, "schema")).isZero();
+        await(
+                "the audit is scheduled",
+                () -> server().queryAsRoot("SELECT COUNT(*) FROM member_early_0.job")
+                        .equals("1"));
     }
 
     /** Checks the start of the service, and the first use of a shard that was unreachable then. */
