@@ -7,6 +7,7 @@ CREATE INDEX CONCURRENTLY ON login (provider, LOWER(RTRIM(login_name)));
 ANALYZE customer, login;
 GRANT SELECT, INSERT, UPDATE ON customer TO member;
 GRANT SELECT, INSERT, DELETE ON login TO member;
+-- Each SERIAL column of these tables also needs: GRANT USAGE ON SEQUENCE customer_customer_no_seq TO member
 
 -- The service's own tables. Do not change their names or columns.
 CREATE TABLE migration_lock (slot INT PRIMARY KEY, fence BIGINT NOT NULL);

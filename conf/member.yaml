@@ -2,7 +2,7 @@
 
 listen: "127.0.0.1:8080"
 # allowed-hosts: [members.example]  # host names that clients use, in addition to IP addresses and localhost; others are rejected
-dns: ["127.0.0.1:5353"]             # servers that resolve the groups' names; omit for the system resolver
+# dns: ["10.0.1.53:53"]             # servers that resolve the groups' names (default: the system resolver)
 credentials-file: member-credentials.yaml   # 'user:' and 'password:' of an account on all groups, readable by its owner only
 # ca-file: ca.crt                   # the servers' CA. A certificate must include the address that the group's name resolves to.
                                     # Without it, the password is sent to an unverified server

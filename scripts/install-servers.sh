@@ -10,7 +10,8 @@
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
-# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, Prometheus and systemd-nspawn are ordinary Debian packages; their services are not started. So are redis-py and PyMySQL;
+# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py and PyMySQL.
+# Their services are not started, but Debian enables them for the next boot. The tests do not use them, so you may disable them with systemctl.
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
 # mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge into .../mysql-8.0 and .../mysql-8.4. It needs micromamba;
 # without it, the tests of these versions are listed as skipped.
@@ -330,7 +331,9 @@ install_mariadb() {
 
 # The legacy database of the member service's migration.
 install_postgresql() {
-  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || on_path initdb >/dev/null || apt_install postgresql
+  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || on_path initdb >/dev/null && return
+  say "PostgreSQL: installing the Debian package"
+  apt_install postgresql
 }
 
 install_redis() {

@@ -9,7 +9,7 @@ find_program() {
   libraries=$home/lib
   archive=$home/$module.jsa
   if [ ! -f "$jar" ]; then
-    jar=$(ls "$home/$module/target/$module"-*.jar 2>/dev/null | head -n 1)
+    jar=$(ls "$home/$module/target/$module"-*.jar 2>/dev/null | head -n 1) || true
     libraries=$home/$module/target/lib
     archive=$home/$module/target/$module.jsa
   fi

@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.security.Security;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
@@ -146,12 +147,14 @@ public final class MemberMain implements Runnable {
     @Option(
             names = {"-o", "--output"},
             scope = ScopeType.INHERIT,
-            description = "text or json.",
+            paramLabel = "FORMAT",
+            description = "text (default) or json.",
             defaultValue = "text")
     private Output output = Output.text;
 
     @Option(
             names = "--stream",
+            paramLabel = "MODE",
             scope = ScopeType.INHERIT,
             description =
                     "local: the service updates caches and search clusters itself, without brokers (default: settings).",
@@ -243,9 +246,13 @@ public final class MemberMain implements Runnable {
     }
 
     @Command(description = "Validates the settings, without connecting to any server.")
-    int check() {
-        MemberSettings unused = MemberSettings.read(config);
-        System.out.println(config + ": no errors");
+    int check() throws IOException {
+        MemberSettings settings = MemberSettings.read(config);
+        if (settings.groups().isEmpty() && settings.stores().streams().isEmpty()) {
+            throw new SettingsException(
+                    config + ": groups: missing (required, except by 'member consume' with a 'stream')", null);
+        }
+        print(Map.of("file", config.toString(), "valid", true), config + ": no errors");
         return 0;
     }
 
@@ -330,7 +337,9 @@ public final class MemberMain implements Runnable {
     }
 
     private ParameterException usageError(String message) {
-        return new ParameterException(Objects.requireNonNull(spec).commandLine(), message);
+        List<CommandLine> commands =
+                Objects.requireNonNull(spec).commandLine().getParseResult().asCommandLineList();
+        return new ParameterException(commands.get(commands.size() - 1), message);
     }
 
     @Command(
@@ -432,17 +441,17 @@ public final class MemberMain implements Runnable {
                             description = "A file with the caller's token, readable only by you (default: no token).")
                     @Nullable
                     Path tokenFile,
-            @Option(names = "--rate", defaultValue = "100", description = "Requests per second (default: 100).")
+            @Option(names = "--rate", defaultValue = "100", description = "Writes per second (default: 100).")
                     int rate,
-            @Option(names = "--reads", defaultValue = "2", description = "Members read for each binding (default: 2).")
+            @Option(names = "--reads", defaultValue = "2", description = "Members read for each write (default: 2).")
                     int reads,
             @Option(
                             names = "--lookups",
                             defaultValue = "2",
-                            description = "Accounts looked up for each binding (default: 2).")
+                            description = "Accounts looked up for each write (default: 2).")
                     int lookups,
             @Option(names = "--seconds", defaultValue = "30", description = "The duration (default: 30).") int seconds,
-            @Option(names = "--ledger", required = true, paramLabel = "FILE", description = "The ledger file to write.")
+            @Option(names = "--ledger", required = true, paramLabel = "FILE", description = "The ledger to overwrite.")
                     Path ledger,
             @Option(
                             names = "--corrupt",
@@ -461,9 +470,12 @@ public final class MemberMain implements Runnable {
         if (url.getHost() == null || !Set.of("http", "https").contains(String.valueOf(url.getScheme()))) {
             throw usageError("--url " + url + " (must be like http://127.0.0.1:8080)");
         }
-        String token = tokenFile == null ? null : OwnerOnlyFile.read(tokenFile).strip();
+        // During a rotation the file has several tokens, and the last is the newest.
+        String token = tokenFile == null
+                ? null
+                : OwnerOnlyFile.read(tokenFile).strip().lines().reduce("", (older, newer) -> newer.strip());
         if (token != null && !token.matches("[!-~]+")) {
-            throw usageError("--token-file " + tokenFile + " (must contain one ASCII token without spaces)");
+            throw usageError("--token-file " + tokenFile + " (must contain one ASCII token per line, without spaces)");
         }
         if (Files.isDirectory(ledger)
                 || !Files.isWritable(
@@ -485,7 +497,7 @@ public final class MemberMain implements Runnable {
         if (corruption != null) {
             int unused = withLongGrace((settings, shards, bindings, stores) -> {
                 System.err.println(
-                        "member: injected: " + new CorruptionInjector(settings, shards, stores).inject(corruption));
+                        "member: account " + new CorruptionInjector(settings, shards, stores).inject(corruption));
                 return 0;
             });
         }

@@ -101,7 +101,6 @@ public final class MemberServer implements AutoCloseable {
     private static final Set<Integer> RETRYABLE = Set.of(429, 503, 504);
     private static final String JSON = "application/json";
     private static final String SOURCE = "Source";
-    private static final String SHARD = "shard";
 
     /** The routes for load balancers and operators, which need no token and have no rate limit. */
     static final Set<String> STATUS_ROUTES =
@@ -111,7 +110,7 @@ public final class MemberServer implements AutoCloseable {
             "POST members/1", "GET members/1", "GET members/2", "GET accounts/3", "PUT members/5", "DELETE members/5");
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{8,100}");
     private static final Pattern MILLIS = Pattern.compile("\\d{1,8}");
-    private static final Pattern QUERY = Pattern.compile("platform=([A-Za-z0-9_-]{1,20})(?:&limit=(\\d{1,3}))?");
+    private static final Pattern QUERY = Pattern.compile("platform=([a-z0-9][a-z0-9-]{0,19})(?:&limit=(\\d{1,3}))?");
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
 
     /** A rejected request. */
@@ -179,14 +178,22 @@ public final class MemberServer implements AutoCloseable {
         try (InputStream in = Objects.requireNonNull(MemberServer.class.getResourceAsStream("openapi.json"))) {
             this.openApi = new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
-        this.listener = new HttpListener(
-                "member",
-                new InetSocketAddress(
-                        settings.listen().host(), settings.listen().port()),
-                null,
-                // All clients may be behind one load balancer, so one address may use all connections.
-                new HttpListener.Capacity(THREADS, QUEUE_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS),
-                this::handle);
+        try {
+            this.listener = new HttpListener(
+                    "member",
+                    new InetSocketAddress(
+                            settings.listen().host(), settings.listen().port()),
+                    null,
+                    // All clients may be behind one load balancer, so one address may use all connections.
+                    new HttpListener.Capacity(THREADS, QUEUE_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS),
+                    this::handle);
+        } catch (IOException e) {
+            if (migration != null) {
+                migration.close();
+            }
+            reads.close();
+            throw new IOException("cannot listen on " + settings.listen() + ": " + e.getMessage(), e);
+        }
         var unused = prober.scheduleWithFixedDelay(readiness::probe, 0, 1, TimeUnit.SECONDS);
     }
 
@@ -199,7 +206,7 @@ public final class MemberServer implements AutoCloseable {
     public void reload(Path file) {
         try {
             MemberSettings changed = MemberSettings.read(file);
-            // An empty file is valid for a consumer, but here it would reset the limits.
+            // A consumer's settings are valid without groups, but here they would reset the limits.
             if (changed.groups().isEmpty()) {
                 throw new SettingsException(file + ": groups: missing (required by 'member serve')", null);
             }
@@ -303,7 +310,7 @@ public final class MemberServer implements AutoCloseable {
 
     private Reply jsonResponse(int status, Map<String, Object> body) {
         try {
-            return new Reply(status, JSON, mapper.writeValueAsString(body)).with(SOURCE, SHARD);
+            return new Reply(status, JSON, mapper.writeValueAsString(body));
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("cannot serialize numbers and strings", e);
         }
@@ -311,7 +318,8 @@ public final class MemberServer implements AutoCloseable {
 
     /** Maps a request to one of a fixed set of routes. */
     private static String route(String method, List<String> path) {
-        String route = method + " " + path.get(0) + "/" + path.size();
+        // The listener omits the body for HEAD, which many health checkers send.
+        String route = (method.equals("HEAD") ? "GET" : method) + " " + path.get(0) + "/" + path.size();
         return ROUTES.contains(route) || STATUS_ROUTES.contains(route) ? route : "unknown";
     }
 
@@ -332,7 +340,7 @@ public final class MemberServer implements AutoCloseable {
     private Reply status(String page) {
         String problem = stopping ? "the service is shutting down" : readiness.problem();
         READY.set(problem == null ? 1 : 0);
-        Reply reply = switch (page) {
+        return switch (page) {
             case "metrics" ->
                 new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry));
             case "openapi.json" -> new Reply(200, JSON, openApi);
@@ -342,7 +350,6 @@ public final class MemberServer implements AutoCloseable {
                         ? jsonResponse(200, Map.of("status", "ok"))
                         : jsonResponse(503, Map.of("error", problem));
         };
-        return reply.with(SOURCE, "service");
     }
 
     /** Dispatches a request if it passes authentication and the rate limits. */
@@ -576,7 +583,10 @@ public final class MemberServer implements AutoCloseable {
         Matcher matcher = QUERY.matcher(String.valueOf(query).replaceFirst("^(limit=[^&]*)&(.*)", "$2&$1"));
         if (!matcher.matches()) {
             throw new RejectedException(
-                    400, "?" + query + " (must be ?platform=PLATFORM, with &limit=1 to " + MAX_RESULTS + ")");
+                    400,
+                    "query: " + (query == null ? "missing" : "'" + query + "'")
+                            + " (must be ?platform=PLATFORM in lower case, optionally with &limit=1 to " + MAX_RESULTS
+                            + ")");
         }
         if (search == null) {
             throw new RejectedException(404, "search is not configured ('search' in the service's settings)");

@@ -2,16 +2,19 @@ package org.haarbiter.member.dns;
 
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.settings.SettingsException;
 import org.xbill.DNS.ARecord;
 import org.xbill.DNS.DClass;
 import org.xbill.DNS.Message;
 import org.xbill.DNS.Name;
+import org.xbill.DNS.Rcode;
 import org.xbill.DNS.Record;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
@@ -48,7 +51,7 @@ public final class DnsResolver {
                 resolver.setTimeout(TIMEOUT);
                 this.servers.add(resolver);
             } catch (UnknownHostException e) {
-                throw new IllegalArgumentException("dns: " + server + " cannot be resolved (must be an address)", e);
+                throw new SettingsException("dns: " + server + " cannot be resolved (must be an address)", e);
             }
         }
     }
@@ -74,12 +77,19 @@ public final class DnsResolver {
                         return address.getAddress().getHostAddress();
                     }
                 }
-                lastFailure = new UnknownHostException(name + " has no address");
+                lastFailure = new UnknownHostException(
+                        describe(index) + " returned no address (" + Rcode.string(response.getRcode()) + ")");
             } catch (IOException e) {
-                lastFailure = e;
+                lastFailure = new IOException(
+                        describe(index) + " did not respond (check 'dns' in the settings): " + e, e);
             }
         }
         throw lastFailure == null ? new UnknownHostException(name) : lastFailure;
+    }
+
+    private String describe(int server) {
+        InetSocketAddress address = servers.get(server).getAddress();
+        return "DNS server " + new HostPort(address.getHostString(), address.getPort());
     }
 
     private static Name absolute(String name) throws TextParseException {

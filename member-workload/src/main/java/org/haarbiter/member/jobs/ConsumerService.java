@@ -81,15 +81,19 @@ public final class ConsumerService implements AutoCloseable {
      * @throws IOException if the address cannot be bound
      */
     public void serveMetrics(HostPort address) throws IOException {
-        HttpListener listener = new HttpListener(
-                "metrics",
-                new InetSocketAddress(address.host(), address.port()),
-                null,
-                new HttpListener.Capacity(2, 16, 64, 16),
-                request -> request.uri().getRawPath().equals("/metrics")
-                        ? new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry))
-                        : new Reply(404, "text/plain", "not found (must be /metrics)\n"));
-        closers.add(listener::close);
+        try {
+            HttpListener listener = new HttpListener(
+                    "metrics",
+                    new InetSocketAddress(address.host(), address.port()),
+                    null,
+                    new HttpListener.Capacity(2, 16, 64, 16),
+                    request -> request.uri().getRawPath().equals("/metrics")
+                            ? new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry))
+                            : new Reply(404, "text/plain", "not found (must be /metrics)\n"));
+            closers.add(listener::close);
+        } catch (IOException e) {
+            throw new IOException("cannot listen on " + address + ": " + e.getMessage(), e);
+        }
     }
 
     @Override

@@ -98,7 +98,8 @@ public final class LoadGenerator {
      * Statistics of lookups by account, which are never retried. {@link LookupChecker} checks their results.
      *
      * @param failed the lookups that were rejected or got no response
-     * @param sources the number of the other lookups, by the source that served them
+     * @param sources the number of the other lookups, by the source that served them, or by status if they
+     *     returned no member
      */
     public record Lookups(Latency latency, int failed, Map<String, Integer> sources) {
         @Override
@@ -551,7 +552,7 @@ public final class LoadGenerator {
                             reply.headers().allValues("Degraded").contains("true")),
                     reply.statusCode(),
                     body.path("version").asLong(),
-                    reply.headers().firstValue("Source").orElse("unknown"));
+                    reply.headers().firstValue("Source").orElse("status " + reply.statusCode()));
         } catch (IOException | NumberFormatException e) {
             violations.incrementAndGet();
             return failure(unsent, "invalid-response");

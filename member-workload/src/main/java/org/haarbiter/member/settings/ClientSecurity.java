@@ -22,7 +22,13 @@ public record ClientSecurity(
     /** Reads the optional keys {@code credentials-file} and {@code ca-file}, each with this prefix. */
     static ClientSecurity read(SettingsSection section, String prefix) {
         String login = prefix + "credentials-file";
-        String caKey = prefix + "ca-file";
+        return new ClientSecurity(
+                section.has(login) ? Credentials.read(section, login, section.path(login)) : null,
+                readCa(section, prefix + "ca-file"));
+    }
+
+    /** Reads an optional key that names a CA file, and validates the file. */
+    static @Nullable Path readCa(SettingsSection section, String caKey) {
         Path ca = section.has(caKey) ? section.path(caKey) : null;
         if (ca != null) {
             String expected = "must be a readable file with certificates in PEM";
@@ -32,7 +38,6 @@ public record ClientSecurity(
                 section.check(false, caKey, ca, expected + ": " + e.getMessage());
             }
         }
-        return new ClientSecurity(
-                section.has(login) ? Credentials.read(section, login, section.path(login)) : null, ca);
+        return ca;
     }
 }

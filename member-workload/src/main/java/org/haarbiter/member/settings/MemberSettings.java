@@ -269,7 +269,7 @@ public record MemberSettings(
                 new Access(
                         root.hostPorts("dns", 0, 9),
                         consumerOnly ? new Credentials("?", "?") : credentials(root),
-                        root.has("ca-file") ? root.path("ca-file") : null,
+                        ClientSecurity.readCa(root, "ca-file"),
                         root.intAt("retry-timeout-millis", 2_000, 0, 60_000),
                         root.intAt("connections", 24, 2, 100)),
                 Collections.unmodifiableMap(groups),
@@ -349,7 +349,7 @@ public record MemberSettings(
                         new Cluster(
                                 cluster.hostPorts("nodes", 1, 99),
                                 cluster.has("credentials-file") ? credentials(cluster) : null,
-                                cluster.has("ca-file") ? cluster.path("ca-file") : null)));
+                                ClientSecurity.readCa(cluster, "ca-file"))));
         section.check(!clusters.isEmpty(), "clusters", "none", "must list at least one");
         return new Search(
                 section.name("index", "members-1"),

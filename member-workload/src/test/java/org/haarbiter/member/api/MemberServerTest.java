@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.member.MemberMain;
@@ -57,6 +58,7 @@ class MemberServerTest {
     private final List<AutoCloseable> resources = new ArrayList<>();
     private String url = "";
     private Consumer<Path> reloader = file -> {};
+    private ThrowingCallable secondInstance = () -> {};
 
     @BeforeEach
     void start() throws Exception {
@@ -81,6 +83,7 @@ class MemberServerTest {
         MemberServer server = new MemberServer(settings, shards, bindings, stores, relay);
         resources.addAll(List.of(shards, stores, relay, server));
         reloader = server::reload;
+        secondInstance = () -> resources.add(new MemberServer(settings, shards, bindings, stores, relay));
         url = "http://" + listen;
     }
 
@@ -103,6 +106,7 @@ class MemberServerTest {
     private void assertBadRequest(String message, String method, String path, String... headers) {
         HttpResponse<String> response = send(method, path, headers).join();
         assertThat(response.statusCode()).as(response.body()).isEqualTo(400);
+        assertThat(response.headers().firstValue("Source")).isEmpty();
         assertThat(response.body()).contains(message).contains("(must be ");
     }
 
@@ -121,6 +125,32 @@ class MemberServerTest {
         // Latin-1: two different names would decode to the same string.
         assertBadRequest("(must be UTF-8", "GET", "/accounts/wechat/Andr%E9");
         assertBadRequest("?platform=", "GET", "/members?platform=");
+        assertBadRequest("query: missing", "GET", "/members");
+        assertBadRequest("query: 'platform=WeChat'", "GET", "/members?platform=WeChat");
+    }
+
+    @Test
+    void healthChecksAcceptHead() {
+        assertThat(send("HEAD", "/livez").join().statusCode()).isEqualTo(200);
+        assertThat(send("HEAD", "/readyz").join().statusCode()).isEqualTo(503);
+    }
+
+    @Test
+    void secondInstanceNamesAddressInUse() {
+        assertThatThrownBy(secondInstance)
+                .hasMessageContaining("cannot listen on " + URI.create(url).getAuthority());
+    }
+
+    /** Exit code 3 shows that the command accepted the file and tried to connect. */
+    @Test
+    void loadAcceptsTokenFileDuringRotation() throws IOException {
+        writeTokens("a", "old-token-of-orders\nnew-token-of-orders\n");
+        assertThat(MemberMain.execute(
+                        "load",
+                        "--url=http://127.0.0.1:1",
+                        "--token-file=" + directory.resolve("a"),
+                        "--ledger=" + directory.resolve("ledger")))
+                .isEqualTo(3);
     }
 
     private void reload(String rules) throws IOException {
@@ -182,7 +212,7 @@ class MemberServerTest {
             reload("rate-limits: {anonymous: 100}\ncallers: {" + callers + "}");
             assertThat(isAuthenticated()).as(callers).isFalse();
         }
-        reloader.accept(Files.writeString(directory.resolve("changed.yaml"), "log: {level: info}"));
+        reloader.accept(Files.writeString(directory.resolve("changed.yaml"), "stream: {name-servers: ['a:1']}"));
         assertThat(isAuthenticated()).isFalse();
         assertThat(send("GET", "/metrics").join().body()).contains("member_config_last_reload_successful 0");
     }

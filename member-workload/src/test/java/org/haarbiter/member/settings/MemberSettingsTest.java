@@ -49,6 +49,8 @@ class MemberSettingsTest {
         Path file = directory.resolve("checked.yaml");
         Files.writeString(file, sample);
         assertThat(MemberMain.execute("check", "--config", file.toString())).isZero();
+        Files.writeString(file, "");
+        assertThat(MemberMain.execute("check", "--config", file.toString())).isEqualTo(2);
         Files.writeString(file, sample + "log: {format: xml}\n");
         assertThat(MemberMain.execute("check", "--config", file.toString())).isEqualTo(2);
     }
@@ -60,7 +62,9 @@ class MemberSettingsTest {
             writeCredentials(caller + ".token");
             Files.writeString(directory.resolve(caller + ".token"), "the-token-of-" + caller);
         }
-        MemberSettings settings = read(Files.readString(Path.of("..", "conf", "member-fleet.yaml")));
+        String sample = Files.readString(Path.of("..", "conf", "member-fleet.yaml"));
+        assertThatThrownBy(() -> read(sample)).hasMessageContaining("ca.crt (must be a readable file");
+        MemberSettings settings = read(sample.replace("ca-file: ca.crt", ""));
         assertThat(settings.shards().shards())
                 .hasSize(1_000)
                 .contains(new Shard("000", "member_0"), new Shard("999", "member_0"));

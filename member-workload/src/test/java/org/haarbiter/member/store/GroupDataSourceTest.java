@@ -59,6 +59,13 @@ class GroupDataSourceTest {
         }
     }
 
+    @Test
+    void errorNamesUnreachableDnsServer() {
+        DnsResolver resolver = new DnsResolver(List.of(new HostPort("127.0.0.1", 1)));
+        assertThatThrownBy(() -> resolver.resolve("a-rw.example"))
+                .hasMessageContaining("DNS server 127.0.0.1:1 did not respond");
+    }
+
     /** Models a hung primary that the arbiter replaces while the service is connecting. */
     @Test
     void abortsConnectToHungServerWhenDnsChanges() throws Exception {
