@@ -175,8 +175,12 @@ public final class RedisCache implements WatermarkStore {
         try {
             return call.run(client());
         } catch (JedisException e) {
-            throw new DerivedStoreException("group " + settings.group() + ": " + e.getMessage(), e);
+            throw failure(e);
         }
+    }
+
+    private DerivedStoreException failure(JedisException cause) {
+        return new DerivedStoreException("group " + settings.group() + ": " + cause.getMessage(), cause);
     }
 
     private static String key(String member) {
@@ -213,6 +217,14 @@ public final class RedisCache implements WatermarkStore {
 
     @Override
     public Map<String, MemberDocument> documents(Collection<String> members) throws DerivedStoreException {
+        if (client == null) {
+            // The audit's threads start together. Unlike a client's request, each can wait for the first connection.
+            try {
+                Object unused = connectBreaker.call(this::connect, DerivedStoreException::new);
+            } catch (JedisException e) {
+                throw failure(e);
+            }
+        }
         return fetchAll(members, (pipeline, member) -> pipeline.hmget(key(member), "v", "d"), RedisCache::toDocument);
     }
 
