@@ -92,6 +92,12 @@ public final class MemberBench implements Callable<Integer> {
             description = "a built checkout whose throughput is also measured")
     private @Nullable Path beside;
 
+    @Option(
+            names = "--rounds",
+            description = "throughput measurements per kind of request (default: ${DEFAULT-VALUE})",
+            defaultValue = "12")
+    private int rounds;
+
     @Option(names = "--throughput-only", description = "measure only the requests per second of service CPU time")
     private boolean throughputOnly;
 
@@ -112,15 +118,19 @@ public final class MemberBench implements Callable<Integer> {
             System.err.println("--runs " + runs + ", --shards " + shards + " (must be 0 or more, and 1 to 4096 each)");
             return CommandLine.ExitCode.USAGE;
         }
+        if (rounds < 1) {
+            System.err.println("--rounds " + rounds + " (must be 1 or more)");
+            return CommandLine.ExitCode.USAGE;
+        }
         if (beside != null) {
             Path launcher = beside.toAbsolutePath().resolve("scripts/member");
             if (!Files.isExecutable(launcher)) {
                 System.err.println("--beside " + beside + " has no scripts/member (must be a built checkout)");
                 return CommandLine.ExitCode.USAGE;
             }
-            results.put("other_requests_per_cpu_second", MemberThroughput.measure(launcher.toString()));
+            results.put("other_requests_per_cpu_second", MemberThroughput.measure(launcher.toString(), rounds));
         }
-        results.put("requests_per_cpu_second", MemberThroughput.measure(Checkout.launcher("member")));
+        results.put("requests_per_cpu_second", MemberThroughput.measure(Checkout.launcher("member"), rounds));
         if (!throughputOnly) {
             measureManagedGroup();
         }

@@ -4,9 +4,13 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,12 +23,14 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.cluster.ProcessStats;
+import org.haarbiter.testkit.cluster.SearchClients;
 import org.haarbiter.testkit.cluster.UnmanagedMemberStack;
 import org.haarbiter.testkit.cluster.WorkDirectories;
 
 /**
  * Saturates the member service with one kind of request at a time, and divides the requests by the CPU time of its
- * process. Unlike the request rate, this does not depend on the share of the machine that clients and servers take.
+ * process, without JIT compilation. This depends less than the request rate on the share of the machine that clients
+ * and servers take.
  */
 final class MemberThroughput {
     private static final int CONNECTIONS = 32;
@@ -32,10 +38,10 @@ final class MemberThroughput {
     /** A multiple of the connections, so that each member's requests are sequential. */
     private static final int MEMBERS = 2_048;
 
-    /** The best round counts. JIT compilation can dominate the first half. */
-    private static final int ROUNDS = 16;
-
-    private static final int CPU_SECONDS_PER_ROUND = 3;
+    private static final int CPU_SECONDS_PER_ROUND = 1;
+    private static final long COMPILER_POLL_NANOS = 200_000_000;
+    private static final int MAX_COMPILER_POLLS = 50;
+    private static final String CALLER = "bench";
     private static final int MAX_ATTEMPTS = 100;
     private static final String SETTINGS = """
             groups: {members: {writes: %s, port: %d, buckets: 0-4095, schemas: 16}}
@@ -43,30 +49,42 @@ final class MemberThroughput {
             """ + UnmanagedMemberStack.CACHE;
 
     private final long servicePid;
+    private final int rounds;
+
+    /** The CPU time of each JIT compiler thread, including those that have exited. */
+    private final Map<Path, Long> compilerNanos = new HashMap<>();
+
     private final Map<String, Object> results = new LinkedHashMap<>();
 
-    private MemberThroughput(long servicePid) {
+    private MemberThroughput(long servicePid, int rounds) {
         this.servicePid = servicePid;
+        this.rounds = rounds;
     }
 
-    /** Measures the build behind a {@code member} launcher on new servers. Prints the results and returns them. */
-    static Map<String, Object> measure(String launcher) throws IOException, SQLException {
+    /**
+     * Measures the build behind a {@code member} launcher on new servers. Prints the results and returns them.
+     *
+     * @param rounds the measurements per kind of request, 1 or more; the best counts, because the first ones warm up
+     */
+    static Map<String, Object> measure(String launcher, int rounds) throws IOException, SQLException {
         System.out.println("requests per second of service CPU time, " + launcher + ":");
-        try (UnmanagedMemberStack stack =
-                new UnmanagedMemberStack(WorkDirectories.createTemporary("ha-arbiter-member-cost-"))) {
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-member-cost-");
+        try (UnmanagedMemberStack stack = new UnmanagedMemberStack(workDir)) {
             HostPort primary = UnmanagedMemberStack.PRIMARY;
             stack.startMysql(primary);
             stack.startRedis(UnmanagedMemberStack.REDIS);
             // Builds without tokens have a further limit, which later ones reject.
             stack.configure(SETTINGS.formatted(primary.host(), primary.port(), ", other-callers: 1000000"));
             if (stack.run(launcher, "check").exitCode() != 0) {
-                stack.configure(SETTINGS.formatted(primary.host(), primary.port(), ""));
+                stack.configure(SETTINGS.formatted(primary.host(), primary.port(), "")
+                        + "callers: {%s: {token-file: %s, rate: 1000000}}"
+                                .formatted(CALLER, SearchClients.writeTokenFile(workDir, CALLER)));
             }
             ChildProcess schema = stack.run(launcher, "schema");
             if (schema.exitCode() != 0) {
                 throw new IOException("member schema: " + schema.logTail());
             }
-            return new MemberThroughput(stack.serve(launcher).pid()).run();
+            return new MemberThroughput(stack.serve(launcher).pid(), rounds).run();
         }
     }
 
@@ -96,8 +114,9 @@ final class MemberThroughput {
         List<Long> rates = new ArrayList<>();
         AtomicInteger cached = new AtomicInteger();
         int sent = 0;
-        for (int round = 0; round < ROUNDS; round++) {
-            double before = ProcessStats.cpuSeconds(servicePid);
+        for (int round = 0; round < rounds; round++) {
+            awaitCompilation();
+            double before = ProcessStats.cpuSeconds(servicePid) - compilerSeconds();
             int sentBefore = sent;
             double seconds = 0;
             while (seconds < CPU_SECONDS_PER_ROUND) {
@@ -107,7 +126,7 @@ final class MemberThroughput {
                         batch,
                         request,
                         (i, response) -> cached.addAndGet(response.contains("Source: cache") ? 1 : 0));
-                seconds = ProcessStats.cpuSeconds(servicePid) - before;
+                seconds = ProcessStats.cpuSeconds(servicePid) - compilerSeconds() - before;
             }
             rates.add(Math.round((sent - sentBefore) / seconds));
         }
@@ -115,6 +134,37 @@ final class MemberThroughput {
         System.out.printf(
                 "  %-20s %,7d (best of %s; %.0f %% from the cache)%n",
                 name.replace('_', ' '), Collections.max(rates), rates, 100.0 * cached.get() / sent);
+    }
+
+    /** Under saturation the compiler gets so little CPU time that warming up would take minutes. */
+    private void awaitCompilation() throws IOException {
+        for (int poll = 0; poll < MAX_COMPILER_POLLS; poll++) {
+            double before = compilerSeconds();
+            LockSupport.parkNanos(COMPILER_POLL_NANOS);
+            if (compilerSeconds() - before < 0.005) {
+                return;
+            }
+        }
+    }
+
+    private double compilerSeconds() throws IOException {
+        try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc/" + servicePid + "/task"))) {
+            for (Path thread : threads) {
+                try {
+                    if (Files.readString(thread.resolve("comm")).contains(" Compiler")) {
+                        String nanos =
+                                Files.readString(thread.resolve("schedstat")).split(" ", 2)[0];
+                        compilerNanos.put(thread, Long.valueOf(nanos));
+                    }
+                } catch (IOException e) {
+                    // A thread may exit at any time.
+                    if (Files.exists(thread)) {
+                        throw e;
+                    }
+                }
+            }
+        }
+        return compilerNanos.values().stream().mapToLong(Long::longValue).sum() / 1e9;
     }
 
     /** Sends numbered requests. Plain sockets leave more of the machine to the service than the JDK's client does. */
@@ -128,8 +178,8 @@ final class MemberThroughput {
                 try (Socket socket = new Socket(service.host(), service.port())) {
                     socket.setSoTimeout(60_000);
                     for (int i = start; i < first + count; i += CONNECTIONS) {
-                        String text =
-                                request.apply(i) + " HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: request-" + i;
+                        String text = request.apply(i) + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer "
+                                + SearchClients.token(CALLER) + "\r\nIdempotency-Key: request-" + i;
                         onResponse.accept(i, exchange(socket, text + "\r\n\r\n"));
                     }
                 } catch (IOException e) {
