@@ -363,10 +363,30 @@ class MemberDerivedStoresIT {
                                 && hit.at("/_source/position").asLong() > 0));
         await("the other stream's checkpoint is renewed")
                 .until(() -> checkpoint("stream-south%2Fmembers-a-0").equals("5 of 5"));
-        try (InputStream metrics =
-                URI.create("http://127.0.0.1:21881/metrics").toURL().openStream()) {
-            assertThat(new String(metrics.readAllBytes(), StandardCharsets.UTF_8))
-                    .contains("member_consumer_lag_seconds{store=\"search-north\",stream=\"stream-south\"");
+        assertThat(metrics(21_881))
+                .contains("member_consumer_lag_seconds{store=\"search-north\",stream=\"stream-south\"");
+
+        broker.freeze();
+        try {
+            mysql.executeAsRoot("INSERT INTO member_0.outbox (sink, member_id, version, at)"
+                    + " VALUES ('stream-north', 41, 1, NOW() - INTERVAL 1 HOUR)");
+            awaitStreamBreaker(1);
+        } finally {
+            broker.thaw();
+        }
+        awaitStreamBreaker(0);
+    }
+
+    private static void awaitStreamBreaker(int open) {
+        await("the state of the stream's breaker")
+                .untilAsserted(() -> assertThat(metrics(21_880))
+                        .containsPattern("member_breaker_open.kind=\"stream\",name=\"stream-north\",?} " + open));
+    }
+
+    private static String metrics(int port) throws IOException {
+        try (InputStream in =
+                URI.create("http://" + HOST + ":" + port + "/metrics").toURL().openStream()) {
+            return new String(in.readAllBytes(), StandardCharsets.UTF_8);
         }
     }
 

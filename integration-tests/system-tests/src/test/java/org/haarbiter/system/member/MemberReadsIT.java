@@ -224,8 +224,9 @@ class MemberReadsIT {
             // Search is the last source: once its breaker opens, the slow primaries serve the reads after all.
             search.delay(600);
             String path = expected.keySet().iterator().next();
-            await("slow search is bypassed").until(() -> source(get(path)).equals("shard"));
-            assertThat(metric("member_breaker_open{kind=\"search\"")).isEqualTo(1);
+            await("slow search is bypassed")
+                    .until(() ->
+                            source(get(path)).equals("shard") && metric("member_breaker_open{kind=\"search\"") == 1);
             assertThat(metric("member_breaker_open{kind=\"group\"")).isEqualTo(1);
             write("POST", "/members", "despite-open-breaker");
         }
