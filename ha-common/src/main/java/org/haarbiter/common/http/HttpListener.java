@@ -32,11 +32,13 @@ import java.net.URISyntaxException;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.function.IntFunction;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -113,8 +115,19 @@ public final class HttpListener implements AutoCloseable {
      *
      * @param threads the maximum number of requests that are handled at once, 1 or more
      * @param queuedRequests the maximum number of requests that wait for a thread, 1 or more
+     * @param queueFactory creates the queue for those requests from its capacity
      */
-    public record Capacity(int threads, int queuedRequests, int connections, int connectionsPerAddress) {}
+    public record Capacity(
+            int threads,
+            int queuedRequests,
+            int connections,
+            int connectionsPerAddress,
+            IntFunction<BlockingQueue<Runnable>> queueFactory) {
+        /** Creates a capacity with a standard queue. */
+        public Capacity(int threads, int queuedRequests, int connections, int connectionsPerAddress) {
+            this(threads, queuedRequests, connections, connectionsPerAddress, ArrayBlockingQueue::new);
+        }
+    }
 
     private final String name;
     private final @Nullable TlsContext tls;
@@ -162,7 +175,7 @@ public final class HttpListener implements AutoCloseable {
                 capacity.threads(),
                 60,
                 TimeUnit.SECONDS,
-                new ArrayBlockingQueue<>(capacity.queuedRequests()),
+                capacity.queueFactory().apply(capacity.queuedRequests()),
                 new DefaultThreadFactory(name, true));
         this.handler = handler;
         this.acceptor = new TlsAcceptor(

@@ -185,7 +185,8 @@ public final class MemberServer implements AutoCloseable {
                             settings.listen().host(), settings.listen().port()),
                     null,
                     // All clients may be behind one load balancer, so one address may use all connections.
-                    new HttpListener.Capacity(THREADS, QUEUE_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS),
+                    new HttpListener.Capacity(
+                            THREADS, QUEUE_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS, RequestQueue::new),
                     this::handle);
         } catch (IOException e) {
             if (migration != null) {

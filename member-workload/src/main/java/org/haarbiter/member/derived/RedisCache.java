@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Account;
@@ -98,6 +99,7 @@ public final class RedisCache implements WatermarkStore {
     private final Breaker updateBreaker;
     private final Breaker connectBreaker;
     private final AtomicBoolean connecting = new AtomicBoolean();
+    private final ReadBatcher<Query, Optional<Cached>> batcher = new ReadBatcher<>(this::readAll);
     private volatile @Nullable RedisSentinelClient client;
 
     /** Creates the cache; opens no connection yet. */
@@ -167,6 +169,24 @@ public final class RedisCache implements WatermarkStore {
         });
     }
 
+    private interface Query {
+        /** Appends the commands, and returns a parser that may be called once the replies have arrived. */
+        Supplier<Optional<Cached>> appendTo(Pipeline pipeline);
+    }
+
+    private List<Optional<Cached>> readAll(List<Query> queries) throws DerivedStoreException {
+        return read(redis -> {
+            try (Pipeline pipeline = redis.pipelined()) {
+                List<Supplier<Optional<Cached>>> parsers = new ArrayList<>(queries.size());
+                for (Query query : queries) {
+                    parsers.add(query.appendTo(pipeline));
+                }
+                pipeline.sync();
+                return parsers.stream().map(Supplier::get).toList();
+            }
+        });
+    }
+
     private interface ClientCall<T> {
         T run(RedisSentinelClient redis) throws DerivedStoreException;
     }
@@ -201,9 +221,15 @@ public final class RedisCache implements WatermarkStore {
 
     /** Combines {@link #candidates} and {@link #get}; null on a miss. */
     public @Nullable Cached getCandidate(Account account) throws DerivedStoreException {
-        String[] fields = read(redis -> redis.eval(LOOKUP_SCRIPT, 1, "account:" + account))
-                .toString()
-                .split(" ", 4);
+        Query query = pipeline -> {
+            Response<Object> reply = pipeline.eval(LOOKUP_SCRIPT, 1, "account:" + account);
+            return () -> Optional.ofNullable(parseLookup(reply.get().toString()));
+        };
+        return batcher.read(query).orElse(null);
+    }
+
+    private static @Nullable Cached parseLookup(String reply) {
+        String[] fields = reply.split(" ", 4);
         return fields.length == 1
                 ? null
                 : new Cached(
@@ -340,16 +366,13 @@ public final class RedisCache implements WatermarkStore {
 
     /** Reads a member and the age of its shard's watermark from the same server; null on a miss. */
     public @Nullable Cached get(String member, Shard shard) throws DerivedStoreException {
-        return read(redis -> {
-                    try (Pipeline pipeline = redis.pipelined()) {
-                        Response<Long> ttl = pipeline.pttl(watermarkKey(shard));
-                        Response<List<String>> fields = pipeline.hmget(key(member), "v", "d");
-                        pipeline.sync();
-                        return Optional.ofNullable(toDocument(member, fields.get()))
-                                .map(document -> new Cached(document, stalenessMillis(ttl.get())));
-                    }
-                })
-                .orElse(null);
+        Query query = pipeline -> {
+            Response<Long> ttl = pipeline.pttl(watermarkKey(shard));
+            Response<List<String>> fields = pipeline.hmget(key(member), "v", "d");
+            return () -> Optional.ofNullable(toDocument(member, fields.get()))
+                    .map(document -> new Cached(document, stalenessMillis(ttl.get())));
+        };
+        return batcher.read(query).orElse(null);
     }
 
     static String watermarkKey(Shard shard) {
