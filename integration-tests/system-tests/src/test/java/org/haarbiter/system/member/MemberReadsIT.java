@@ -9,9 +9,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +17,7 @@ import java.util.Optional;
 import org.awaitility.core.ConditionFactory;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.MemberMain;
+import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.ElasticsearchCluster;
 import org.haarbiter.testkit.Polling;
@@ -28,13 +27,12 @@ import org.haarbiter.testkit.SqlServer;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.UnmanagedMemberStack;
 import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Reads by ID and by account while real servers are slow, stuck or down. Groups {@code a} and {@code b} share their
@@ -44,6 +42,9 @@ import org.junit.jupiter.api.io.TempDir;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @SuppressWarnings("NullAway.Init")
 class MemberReadsIT {
+    @RegisterExtension
+    static final SharedResources RESOURCES = new SharedResources("member-reads");
+
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final String PRIMARIES = """
             groups:
@@ -61,7 +62,6 @@ class MemberReadsIT {
 
     private final HttpClient client =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    private final Deque<AutoCloseable> resources = new ArrayDeque<>();
     private final List<DelayingProxy> proxies = new ArrayList<>();
 
     /** The member that each path must return; half are by ID and half by account. */
@@ -78,10 +78,9 @@ class MemberReadsIT {
     private @Nullable ChildProcess service;
 
     @BeforeAll
-    void startServers(@TempDir Path directory) throws Exception {
-        workDir = directory;
-        stack = new UnmanagedMemberStack(directory);
-        resources.push(stack);
+    void startServers() throws Exception {
+        workDir = RESOURCES.workDir();
+        stack = RESOURCES.add(new UnmanagedMemberStack(workDir));
         primaryA = proxy("127.0.214.11", UnmanagedMemberStack.PRIMARY);
         primaryB = proxy("127.0.214.12", UnmanagedMemberStack.PRIMARY);
         replica = proxy("127.0.214.13", UnmanagedMemberStack.REPLICA);
@@ -96,13 +95,6 @@ class MemberReadsIT {
         if (service != null) {
             service.kill9();
             service.awaitExit(TIMEOUT);
-        }
-    }
-
-    @AfterAll
-    void stopServers() throws Exception {
-        for (AutoCloseable resource : resources) {
-            resource.close();
         }
     }
 
@@ -302,8 +294,7 @@ class MemberReadsIT {
     private DelayingProxy proxy(String host, HostPort server) throws IOException {
         DelayingProxy proxy = new DelayingProxy(host, server);
         proxies.add(proxy);
-        resources.push(proxy);
-        return proxy;
+        return RESOURCES.add(proxy);
     }
 
     /** Sends a request until it succeeds, and returns the member's ID. */
