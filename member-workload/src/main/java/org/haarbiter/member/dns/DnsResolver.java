@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.SettingsException;
 import org.xbill.DNS.ARecord;
@@ -56,13 +57,20 @@ public final class DnsResolver {
         }
     }
 
-    /** Returns the name's current address. */
+    /** Returns the first of the name's current addresses. */
     public String resolve(String name) throws IOException {
+        return resolveAll(name).get(0);
+    }
+
+    /** Returns the name's current addresses, at least one. DNS servers may vary their order. */
+    public List<String> resolveAll(String name) throws IOException {
         if (ADDRESS.matcher(name).matches()) {
-            return name;
+            return List.of(name);
         }
         if (servers.isEmpty()) {
-            return InetAddress.getByName(name).getHostAddress();
+            return Stream.of(InetAddress.getAllByName(name))
+                    .map(InetAddress::getHostAddress)
+                    .toList();
         }
         IOException lastFailure = null;
         int first = lastResponsive;
@@ -72,10 +80,14 @@ public final class DnsResolver {
                 Message response =
                         servers.get(index).send(Message.newQuery(Record.newRecord(absolute(name), Type.A, DClass.IN)));
                 lastResponsive = index;
+                List<String> addresses = new ArrayList<>();
                 for (Record record : response.getSection(Section.ANSWER)) {
                     if (record instanceof ARecord address) {
-                        return address.getAddress().getHostAddress();
+                        addresses.add(address.getAddress().getHostAddress());
                     }
+                }
+                if (!addresses.isEmpty()) {
+                    return addresses;
                 }
                 lastFailure = new UnknownHostException(
                         describe(index) + " returned no address (" + Rcode.string(response.getRcode()) + ")");

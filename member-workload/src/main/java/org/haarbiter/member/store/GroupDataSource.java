@@ -6,6 +6,7 @@ import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -60,6 +61,7 @@ final class GroupDataSource implements DataSource {
 
     private volatile long lastDemandNanos = System.nanoTime() - DEMAND_WINDOW_NANOS;
     private volatile @Nullable SQLException lastFailure;
+    private volatile Runnable moveListener = () -> {};
 
     /**
      * Creates the data source for one group.
@@ -89,6 +91,11 @@ final class GroupDataSource implements DataSource {
     /** A data source for the same group whose statements may take an hour. */
     DataSource forSchemaChanges() {
         return new GroupDataSource(this, SCHEMA_CHANGE_OPTIONS);
+    }
+
+    /** Sets the action to run before connecting to a server that has replaced the previous one in DNS. */
+    void setMoveListener(Runnable listener) {
+        moveListener = listener;
     }
 
     /** Records that a caller is waiting for a connection. */
@@ -128,9 +135,9 @@ final class GroupDataSource implements DataSource {
     }
 
     private Connection connect() throws SQLException {
-        String address;
+        List<String> addresses;
         try {
-            address = resolver.resolve(target.host());
+            addresses = resolver.resolveAll(target.host());
         } catch (IOException e) {
             throw new SQLException("cannot resolve " + target.host() + ": " + e.getMessage(), "08001", e);
         }
@@ -142,6 +149,11 @@ final class GroupDataSource implements DataSource {
                 throw new SQLException(String.valueOf(e.getMessage()), "08001", e);
             }
         }
+        if (hasMoved(addresses)) {
+            // Once lastAddress changes, polling can no longer detect this move.
+            moveListener.run();
+        }
+        String address = addresses.get(0);
         lastAddress = address;
         return connectUnlessMoved("jdbc:mysql://" + new HostPort(address, target.port()) + "/" + options, properties);
     }
@@ -180,13 +192,17 @@ final class GroupDataSource implements DataSource {
         }
     }
 
-    /** Whether the name now resolves to a different address than that of the latest connection. */
+    /** Whether the name no longer resolves to the address of the latest connection. */
     boolean hasMoved() {
         try {
-            return !lastAddress.isEmpty() && !resolver.resolve(target.host()).equals(lastAddress);
+            return !lastAddress.isEmpty() && hasMoved(resolver.resolveAll(target.host()));
         } catch (IOException e) {
             return false;
         }
+    }
+
+    private boolean hasMoved(List<String> addresses) {
+        return !lastAddress.isEmpty() && !addresses.contains(lastAddress);
     }
 
     @Override

@@ -58,6 +58,7 @@ final class GroupPool {
         }
         this.pool = pool;
         this.source = source;
+        source.setMoveListener(this::closeConnections);
     }
 
     /**
@@ -66,13 +67,17 @@ final class GroupPool {
      */
     void evict() {
         if (isUnresponsive() && source.hasMoved()) {
-            pool.getHikariPoolMXBean().softEvictConnections();
-            for (Connection connection : busy) {
-                try {
-                    connection.abort(Runnable::run);
-                } catch (SQLException e) {
-                    LOG.debug("cannot abort a connection that is already closed", e);
-                }
+            closeConnections();
+        }
+    }
+
+    private void closeConnections() {
+        pool.getHikariPoolMXBean().softEvictConnections();
+        for (Connection connection : busy) {
+            try {
+                connection.abort(Runnable::run);
+            } catch (SQLException e) {
+                LOG.debug("cannot abort a connection that is already closed", e);
             }
         }
     }
