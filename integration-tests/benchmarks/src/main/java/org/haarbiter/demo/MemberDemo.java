@@ -47,6 +47,9 @@ public final class MemberDemo implements Callable<Integer> {
 
     private static final int PRE_FAULT_SECONDS = 6;
 
+    /** How long after a bare database client the service should bind again. A miss does not fail the demo. */
+    private static final int BINDING_DELAY_TARGET_MILLIS = 300;
+
     /** The target of the fault. */
     enum Target {
         /** SIGKILL of the member database's primary. */
@@ -206,7 +209,17 @@ public final class MemberDemo implements Callable<Integer> {
         results.put("first_direct_write_ms", loss.directMillis());
         results.put("remote_reads", loss.remoteReads());
         results.put("old_primary_rebuilt", loss.rebuilt());
-        return passed && loss.returnedLoad().exitCode() == 0;
+        long delayMillis = loss.serviceMillis() - loss.directMillis();
+        boolean targetMet = delayMillis <= BINDING_DELAY_TARGET_MILLIS;
+        Demo.log(String.format(
+                "the difference of %,d ms %s the target of %d ms",
+                delayMillis, targetMet ? "meets" : "misses", BINDING_DELAY_TARGET_MILLIS));
+        results.put("binding_delay_ms", delayMillis);
+        results.put("binding_delay_target_met", targetMet);
+        int failedReads = parse(loss.load(), LoadGenerator.Summary.class).reads().failed()
+                + parse(loss.verification(), Verification.class).lookups().failedWhileBound();
+        Demo.log("failed reads by ID and lookups of bound accounts in the north: " + failedReads + " (must be 0)");
+        return passed && failedReads == 0 && loss.returnedLoad().exitCode() == 0;
     }
 
     private boolean failServer(MemberFleet fleet, String ledger) throws IOException, InterruptedException {
