@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
@@ -57,7 +58,10 @@ public final class SearchCluster implements WatermarkStore {
     /** The error text for a request in which one document has no body, or too long a key. */
     private static final String VALIDATION_FAILED = "Validation Failed";
 
-    private static final long RESPONSE_TIMEOUT_NANOS = 3_000_000_000L;
+    /** Creating an index waits for a cluster state update, for which the cluster itself allows 30 s. */
+    private static final int SCHEMA_TIMEOUT_SECONDS = 35;
+
+    private static final int RESPONSE_TIMEOUT_SECONDS = 3;
     private static final int CONFLICT = 409;
     private static final int MIN_ERROR_STATUS = 300;
     private static final int NOT_FOUND = 404;
@@ -103,20 +107,28 @@ public final class SearchCluster implements WatermarkStore {
     }
 
     private JsonNode request(String method, String path, String body) throws DerivedStoreException {
-        return breaker.call(() -> requestAnyNode(method, path, body), DerivedStoreException::new);
+        return breaker.call(
+                () -> requestAnyNode(method, path, body, RESPONSE_TIMEOUT_SECONDS), DerivedStoreException::new);
+    }
+
+    /** Bypasses the breaker, because a slow schema change is no sign of an outage. */
+    private void putSchema(String path, String body) throws DerivedStoreException {
+        JsonNode unused = requestAnyNode("PUT", path, body, SCHEMA_TIMEOUT_SECONDS);
     }
 
     /** Tries the node that responded last, then the others. */
-    private JsonNode requestAnyNode(String method, String path, String body) throws DerivedStoreException {
+    private JsonNode requestAnyNode(String method, String path, String body, int timeoutSeconds)
+            throws DerivedStoreException {
         DerivedStoreException lastFailure = new DerivedStoreException("the search cluster has no nodes configured");
         for (int i = 0; i < nodes.size(); i++) {
             int nodeIndex = currentNode;
             try {
-                return client.request(
-                        nodes.get(nodeIndex), method, path, body, System.nanoTime() + RESPONSE_TIMEOUT_NANOS);
+                long deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
+                return client.request(nodes.get(nodeIndex), method, path, body, deadlineNanos);
             } catch (HttpClientException e) {
-                lastFailure = new DerivedStoreException(
-                        nodes.get(nodeIndex) + ": " + method + " " + path + ": " + e.getMessage(), e);
+                String reason = e.kind() == HttpClientException.Kind.TIMEOUT ? "timed out" : e.getMessage();
+                lastFailure =
+                        new DerivedStoreException(nodes.get(nodeIndex) + ": " + method + " " + path + ": " + reason, e);
                 if (e.kind() == HttpClientException.Kind.REJECTED && e.status() < SERVER_ERROR) {
                     throw lastFailure;
                 }
@@ -393,7 +405,7 @@ public final class SearchCluster implements WatermarkStore {
                    "accounts": {"properties": {"platform": {"type": "keyword"}, "account": {"type": "keyword"}}}}},
                  "aliases": {"%s": {"is_write_index": false}}}""".formatted(shards, shardsPerNode, alias);
         ensureIndex(index, definition);
-        JsonNode unused = request("PUT", "/_index_template/member-service-" + index, """
+        putSchema("/_index_template/member-service-" + index, """
                 {"index_patterns": ["%s"], "priority": 1, "template": %s}""".formatted(index, definition));
         ensureIndex(WATERMARK_INDEX, WATERMARK_INDEX_BODY);
         ensureIndex(CHECKPOINT_INDEX, CHECKPOINT_INDEX_BODY);
@@ -412,7 +424,7 @@ public final class SearchCluster implements WatermarkStore {
 
     private void createIndex(String name, String body) throws DerivedStoreException {
         try {
-            JsonNode unused = request("PUT", "/" + name + "?wait_for_active_shards=0", body);
+            putSchema("/" + name + "?wait_for_active_shards=0", body);
         } catch (DerivedStoreException e) {
             // Another process may have created it first.
             if (!(e.getCause() instanceof HttpClientException cause)

@@ -10,6 +10,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.settings.MemberSettings;
 import org.junit.jupiter.api.Test;
@@ -43,6 +45,30 @@ class SearchClusterTest {
     private static String requestError(String reason) {
         return """
                 {"error": {"root_cause": [{"reason": "%s"}]}}""".formatted(reason);
+    }
+
+    @Test
+    void createWaitsLongerThanOtherRequests() throws IOException {
+        HttpServer node = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        node.createContext("/", exchange -> {
+            if (exchange.getRequestURI().getPath().equals("/members")) {
+                new CompletableFuture<String>()
+                        .completeOnTimeout("created", 3_200, TimeUnit.MILLISECONDS)
+                        .join();
+            }
+            exchange.sendResponseHeaders(exchange.getRequestMethod().equals("GET") ? 404 : 200, 2);
+            try (OutputStream out = exchange.getResponseBody()) {
+                out.write("{}".getBytes(StandardCharsets.UTF_8));
+            }
+        });
+        node.start();
+        List<HostPort> nodes =
+                List.of(new HostPort("127.0.0.1", node.getAddress().getPort()));
+        try (SearchCluster cluster = new SearchCluster("members", new MemberSettings.Cluster(nodes, null, null))) {
+            assertThatCode(() -> cluster.create("alias", 1, -1)).doesNotThrowAnyException();
+        } finally {
+            node.stop(0);
+        }
     }
 
     @Test
