@@ -180,7 +180,7 @@ public final class MemberDemo implements Callable<Integer> {
         fleet.warmUp();
         fleet.cluster().api().awaitStable();
         HactlRunner.run(fleet.cluster(), "status");
-        Demo.log("each second, clients send " + MemberFleet.RATE + " writes, " + 2 * MemberFleet.RATE
+        Demo.log("each second, clients send " + fleet.rate() + " writes, " + 2 * fleet.rate()
                 + " reads by ID and as many lookups by account to " + fleet.url());
         boolean passed = fault == Target.SITE ? loseSite(fleet, ledger) : failServer(fleet, ledger);
         results.put("passed", passed);
@@ -207,6 +207,7 @@ public final class MemberDemo implements Callable<Integer> {
                 returned.reads().latency().count()));
         results.put("first_binding_ms", loss.serviceMillis());
         results.put("first_direct_write_ms", loss.directMillis());
+        results.put("reads_during_failover", loss.readsDuringFailover());
         results.put("remote_reads", loss.remoteReads());
         results.put("old_primary_rebuilt", loss.rebuilt());
         long delayMillis = loss.serviceMillis() - loss.directMillis();
@@ -219,7 +220,10 @@ public final class MemberDemo implements Callable<Integer> {
         int failedReads = parse(loss.load(), LoadGenerator.Summary.class).reads().failed()
                 + parse(loss.verification(), Verification.class).lookups().failedWhileBound();
         Demo.log("failed reads by ID and lookups of bound accounts in the north: " + failedReads + " (must be 0)");
-        return passed && failedReads == 0 && loss.returnedLoad().exitCode() == 0;
+        return passed
+                && failedReads == 0
+                && loss.readsDuringFailover() > 0
+                && loss.returnedLoad().exitCode() == 0;
     }
 
     private boolean failServer(MemberFleet fleet, String ledger) throws IOException, InterruptedException {

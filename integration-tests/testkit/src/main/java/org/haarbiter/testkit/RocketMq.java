@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.model.HostPort;
 
 /**
- * A RocketMQ deployment with a name server, an embedded controller and two brokers. The controller elects the master
+ * A RocketMQ deployment with a name server, an embedded controller and brokers. The controller elects the master
  * broker, and a message is acknowledged once all in-sync brokers have it. All processes run on one host.
  * Thread-safe.
  */
@@ -34,11 +34,11 @@ public final class RocketMq implements AutoCloseable {
 
     /** Prepares RocketMQ without starting anything. All files go into the given directory. */
     public RocketMq(Path workDir, Host host) throws IOException {
-        this(workDir, host, "127.0.0.1");
+        this(workDir, host, "127.0.0.1", BROKERS);
     }
 
-    /** The same, for clients on other hosts, which reach the servers at this IP address. */
-    public RocketMq(Path workDir, Host host, String address) throws IOException {
+    /** The same with 1 or more brokers, which clients on other hosts reach at this IP address. */
+    public RocketMq(Path workDir, Host host, String address, int brokerCount) throws IOException {
         this.address = address;
         this.workDir = Files.createDirectories(workDir);
         this.host = host;
@@ -56,7 +56,7 @@ public final class RocketMq implements AutoCloseable {
                         NAME_SERVER_PORT, address, CONTROLLER_PORT, workDir.resolve("controller")));
         this.nameServerProcess = process(
                 "names", 96, 64, "org.apache.rocketmq.namesrv.NamesrvStartup", "-c", workDir.resolve("names.conf"));
-        for (int i = 1; i <= BROKERS; i++) {
+        for (int i = 1; i <= brokerCount; i++) {
             Path store = workDir.resolve("broker-" + i);
             int port = FIRST_BROKER_PORT + PORTS_PER_BROKER * (i - 1);
             Files.writeString(workDir.resolve("broker-" + i + ".conf"), """
@@ -179,6 +179,16 @@ public final class RocketMq implements AutoCloseable {
         List<String> command = new ArrayList<>(host.commandPrefix());
         command.addAll(javaCommand(64, 64, "org.apache.rocketmq.tools.command.MQAdminStartup", (Object[]) arguments));
         return Shell.run(command, "");
+    }
+
+    /** Waits for the brokers' first start. Unlike {@link #awaitMaster}, it does not start a JVM for each attempt. */
+    public void awaitBrokers() {
+        for (int i = 1; i <= brokers.size(); i++) {
+            Path log = workDir.resolve("broker-" + i + ".log");
+            Polling.await(log + " reports a successful start", TIMEOUT)
+                    .pollInterval(Duration.ofMillis(250))
+                    .until(() -> Files.readString(log).contains("boot success"));
+        }
     }
 
     /** Waits until a master broker is elected and returns its process. */

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Instant;
+import java.util.function.Consumer;
 import org.haarbiter.member.load.LoadGenerator;
 import org.haarbiter.member.load.Verification;
 import org.haarbiter.system.RootPrivileges;
@@ -24,11 +26,12 @@ class MemberCentresIT {
         RootPrivileges.assumeNetworkNamespaces();
         Path workDir = WorkDirectories.create("ha-arbiter-member-centres-");
         System.out.println("logs are kept in " + workDir + " if this fails");
+        Consumer<String> progress = step -> System.out.println(Instant.now() + " " + step);
         try (MemberFleet fleet =
-                new MemberFleet(workDir, TestClusterSpec.Layout.SITES, MemberFleet.Stores.TWO_CENTRES, part -> {})) {
+                new MemberFleet(workDir, TestClusterSpec.Layout.SITES, MemberFleet.Stores.TWO_CENTRES, progress)) {
             fleet.warmUp();
             MemberSiteLoss.Result loss =
-                    MemberSiteLoss.run(fleet, workDir.resolve("ledger").toString(), System.out::println);
+                    MemberSiteLoss.run(fleet, workDir.resolve("ledger").toString(), progress);
             System.out.println("MEMBER: " + loss);
 
             LoadGenerator.Summary north = parse(loss.load(), LoadGenerator.Summary.class);
@@ -39,6 +42,9 @@ class MemberCentresIT {
             assertThat(verification.lookups().failedWhileBound())
                     .as("failed lookups of bound accounts")
                     .isZero();
+            assertThat(loss.readsDuringFailover())
+                    .as("reads that did not wait for the new primary")
+                    .isPositive();
             assertThat(loss.remoteReads())
                     .as("remote reads, such as lookups that demanded the primary while it was in the south")
                     .isPositive();

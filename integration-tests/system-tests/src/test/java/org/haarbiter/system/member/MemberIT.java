@@ -26,8 +26,11 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("servers")
 class MemberIT {
+    /** Bindings per second. Below the default, because the service is not warmed up. */
+    private static final int RATE = Math.max(3, MemberFleet.RATE / 2);
+
     /** The number of requests before each fault. */
-    private static final int REQUESTS_PER_FAULT = 5 * MemberFleet.RATE;
+    private static final int REQUESTS_PER_FAULT = 5 * RATE;
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -39,7 +42,8 @@ class MemberIT {
                 workDir, TestClusterSpec.Layout.ONE_MACHINE, MemberFleet.Stores.ONE_CLUSTER, part -> {})) {
             String ledger = workDir.resolve("ledger").toString();
             ChildProcess broker = fleet.brokers().awaitMaster();
-            CompletableFuture<CommandOutput> load = CompletableFuture.supplyAsync(() -> fleet.runLoad(22, ledger));
+            CompletableFuture<CommandOutput> load =
+                    CompletableFuture.supplyAsync(() -> fleet.runLoad(fleet.url(), RATE, 2, 25, ledger));
             MemberFleet.awaitLedger(ledger, REQUESTS_PER_FAULT, load);
             fleet.primary().kill9();
             MemberFleet.awaitLedger(ledger, 2 * REQUESTS_PER_FAULT, load);

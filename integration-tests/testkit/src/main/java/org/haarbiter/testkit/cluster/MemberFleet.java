@@ -111,6 +111,9 @@ public final class MemberFleet implements AutoCloseable {
      */
     public static final int RATE = Math.min(100, 5 * Runtime.getRuntime().availableProcessors());
 
+    /** The load with two centres, whose idle processes leave less CPU time, in bindings per second. */
+    private static final int TWO_CENTRE_RATE = Math.max(3, RATE / 3);
+
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
     private final Path workDir;
@@ -278,7 +281,9 @@ public final class MemberFleet implements AutoCloseable {
                 RocketMq rocketMq = new RocketMq(
                         workDir.resolve("rocketmq-" + centre.site()),
                         centre.host(),
-                        centre.listen().host());
+                        centre.listen().host(),
+                        // With two centres, the other stream provides the redundancy.
+                        stores == Stores.TWO_CENTRES ? 1 : 2);
                 brokers.put(centre.site(), rocketMq);
                 rocketMq.launch();
             }
@@ -294,9 +299,7 @@ public final class MemberFleet implements AutoCloseable {
                     startAgent(server, site);
                 }
             }
-            for (RocketMq rocketMq : brokers.values()) {
-                ChildProcess unused = rocketMq.awaitMaster();
-            }
+            brokers.values().forEach(RocketMq::awaitBrokers);
             progress.accept("the caches and the brokers are up");
         }
         SqlServer primary = cluster.awaitSteady(TIMEOUT);
@@ -311,7 +314,7 @@ public final class MemberFleet implements AutoCloseable {
             createEndpointGroup();
         }
         writeSettings(primary.address().port());
-        runChecked("schema");
+        createSchema(progress);
         progress.accept("the shard tables exist");
         if (stores != Stores.NONE) {
             for (MemberCentre centre : centres) {
@@ -474,13 +477,15 @@ public final class MemberFleet implements AutoCloseable {
         return "  %s: {writes: %s-rw.%s., port: %d, %s}\n".formatted(name, arbiterGroup, TestCluster.ZONE, port, extra);
     }
 
-    private static String halfGroupLine(String name, String readSuffix, int port, String buckets) {
+    private String halfGroupLine(String name, String readSuffix, int port, String buckets) {
+        // Both centres poll every shard for each derived store, which two CPUs cannot sustain for 16 shards.
+        int schemas = stores == Stores.TWO_CENTRES ? 1 : SHARDS / 2;
         return groupLine(
                 name,
                 name,
                 port,
                 "reads: %s-%s.%s., buckets: %s, schemas: %d"
-                        .formatted(name, readSuffix, TestCluster.ZONE, buckets, SHARDS / 2));
+                        .formatted(name, readSuffix, TestCluster.ZONE, buckets, schemas));
     }
 
     private String derivedStoreSettings(String site) {
@@ -520,6 +525,8 @@ public final class MemberFleet implements AutoCloseable {
                             SearchClients.writeTokenFile(workDir, "orders")));
         }
         if (stores == Stores.TWO_CENTRES) {
+            // A failover after the loss of a site takes longer than the default.
+            text.append("retry-timeout-millis: 8000\n");
             text.append("streams:\n");
             brokers.forEach((name, stream) ->
                     text.append("  %s: {name-servers: [\"%s\"]}\n".formatted(name, stream.nameServer())));
@@ -591,10 +598,16 @@ public final class MemberFleet implements AutoCloseable {
         return centres.get(0).service();
     }
 
-    private void runChecked(String command) throws IOException, InterruptedException {
-        CommandOutput output = runCommand(command);
+    /** Retries, because a broker that has just started may not have registered as the master yet. */
+    private void createSchema(Consumer<String> progress) throws IOException, InterruptedException {
+        long deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
+        CommandOutput output = runCommand("schema");
+        while (output.exitCode() != 0 && !brokers.isEmpty() && System.nanoTime() - deadlineNanos < 0) {
+            progress.accept("retrying member schema: " + output.err().strip());
+            output = runCommand("schema");
+        }
         if (output.exitCode() != 0) {
-            throw new IOException("member " + command + ": " + output.combined());
+            throw new IOException("member schema: " + output.combined());
         }
     }
 
@@ -614,6 +627,11 @@ public final class MemberFleet implements AutoCloseable {
     /** The underlying test cluster, with the arbiter and the MySQL servers. */
     public TestCluster cluster() {
         return cluster;
+    }
+
+    /** This fleet's default load, in bindings per second. */
+    public int rate() {
+        return stores == Stores.TWO_CENTRES ? TWO_CENTRE_RATE : RATE;
     }
 
     /** The base URL of the service. */
@@ -702,7 +720,7 @@ public final class MemberFleet implements AutoCloseable {
 
     /** Runs the load generator against the service for the given number of seconds. Thread-safe. */
     public CommandOutput runLoad(int seconds, String ledger) {
-        return runLoad(url(), RATE, 2, seconds, ledger);
+        return runLoad(url(), rate(), 2, seconds, ledger);
     }
 
     /**
@@ -718,7 +736,7 @@ public final class MemberFleet implements AutoCloseable {
 
     /** Runs the load generator in a centre, against that centre's service, with JSON output. Thread-safe. */
     CommandOutput runLoad(MemberCentre centre, int seconds, String ledger) {
-        return runLoad(centre.host(), centre.url(), RATE, 2, seconds, ledger, "-o", "json");
+        return runLoad(centre.host(), centre.url(), rate(), 2, seconds, ledger, "-o", "json");
     }
 
     private CommandOutput runLoad(

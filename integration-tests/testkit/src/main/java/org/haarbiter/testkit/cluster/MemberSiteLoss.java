@@ -1,5 +1,8 @@
 package org.haarbiter.testkit.cluster;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,18 +25,19 @@ import org.haarbiter.testkit.WriteWorkload;
  * The south takes with it a MySQL primary, a master, its cache, search cluster, brokers, service and consumer.
  */
 public final class MemberSiteLoss {
-    private static final int LOAD_SECONDS = 25;
-    private static final int PRE_FAULT_SECONDS = 8;
+    private static final int LOAD_SECONDS = 30;
+    private static final int PRE_FAULT_SECONDS = 15;
     private static final int RETURN_SECONDS = 8;
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /**
-     * The results of a run. Both recovery times start at the partition, and both clients write at the same rate.
+     * The results of a run. Both recovery times start at the partition.
      *
      * @param load the JSON output of {@code member load} in the north
      * @param verification the JSON output of {@code member verify} after the south's return, before any operator action
      * @param serviceMillis the time until the service acknowledged a binding in the group that lost its primary
      * @param directMillis the time until the new primary acknowledged a write of a bare database client in the north
+     * @param readsDuringFailover the reads and lookups of that group's members that succeeded before that write
      * @param remoteReads the queries for reads that the north sent to the south
      * @param rebuilt true if the old primary had errant transactions, and was rebuilt with {@code hactl}
      * @param returnedLoad the JSON output of {@code member load} in the south after its return
@@ -43,6 +47,7 @@ public final class MemberSiteLoss {
             CommandOutput verification,
             long serviceMillis,
             long directMillis,
+            long readsDuringFailover,
             long remoteReads,
             boolean rebuilt,
             CommandOutput returnedLoad) {}
@@ -71,7 +76,7 @@ public final class MemberSiteLoss {
         try (WriteWorkload direct = WriteWorkload.start(
                 cluster.dns().writeTarget(),
                 WriteWorkload.Config.of(4, MemberFleet.RATE).withHost(north.host()))) {
-            MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * MemberFleet.RATE, load);
+            MemberFleet.awaitLedger(ledger, PRE_FAULT_SECONDS * fleet.rate(), load);
             fleet.cutSite(south.site());
             long faultNanos = System.nanoTime();
             faultMillis = System.currentTimeMillis();
@@ -100,7 +105,32 @@ public final class MemberSiteLoss {
             cluster.recover(TIMEOUT);
         }
         return new Result(
-                loadOutput, verification, serviceMillis, Math.round(directMillis), remoteReads, rebuilt, returnedLoad);
+                loadOutput,
+                verification,
+                serviceMillis,
+                Math.round(directMillis),
+                countReads(fleet, ledger, faultMillis, faultMillis + Math.round(directMillis)),
+                remoteReads,
+                rebuilt,
+                returnedLoad);
+    }
+
+    /** Counts the reads within a period that returned a member of the group that lost its primary. */
+    private static long countReads(MemberFleet fleet, String ledger, long fromMillis, long toMillis)
+            throws IOException {
+        ShardMap shards = MemberSettings.read(fleet.settings()).shards();
+        try (MappingIterator<JsonNode> lines = new ObjectMapper()
+                .readerFor(JsonNode.class)
+                .readValues(Path.of(ledger).toFile())) {
+            return lines.readAll().stream()
+                    .filter(line -> line.path("request").asText().matches("READ|LOOKUP"))
+                    .filter(line -> line.path("status").asText().equals("200"))
+                    .filter(line -> line.path("dueMillis").asLong() > fromMillis)
+                    .filter(line -> line.path("respondedMillis").asLong() < toMillis)
+                    .map(line -> shards.ofMember(line.path("member").asLong()).group())
+                    .filter(TestCluster.GROUP::equals)
+                    .count();
+        }
     }
 
     private static void awaitSecondGroup(MemberFleet fleet, Consumer<String> progress) throws IOException {
