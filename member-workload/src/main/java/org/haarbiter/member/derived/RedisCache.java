@@ -99,7 +99,7 @@ public final class RedisCache implements WatermarkStore {
     private final Breaker updateBreaker;
     private final Breaker connectBreaker;
     private final AtomicBoolean connecting = new AtomicBoolean();
-    private final ReadBatcher<Query, Optional<Cached>> batcher = new ReadBatcher<>(this::readAll);
+    private final ReadBatcher<Query, Optional<Cached>> batcher = new ReadBatcher<>(queries -> readAll(queries, false));
     private volatile @Nullable RedisSentinelClient client;
 
     /** Creates the cache; opens no connection yet. */
@@ -160,9 +160,9 @@ public final class RedisCache implements WatermarkStore {
     }
 
     /** Runs a client's read. It is never the breaker's trial call, so no client waits for a cache known to be slow. */
-    private <T> T read(Function<RedisSentinelClient, T> command) throws DerivedStoreException {
+    private <T> T read(boolean ignoreBreaker, Function<RedisSentinelClient, T> command) throws DerivedStoreException {
         return withClient(redis -> {
-            if (readBreaker.diverts(() -> command.apply(redis))) {
+            if (!ignoreBreaker && readBreaker.diverts(() -> command.apply(redis))) {
                 throw new DerivedStoreException("the circuit breaker of cache " + settings.group() + " is open");
             }
             return readBreaker.record(() -> command.apply(redis));
@@ -174,8 +174,8 @@ public final class RedisCache implements WatermarkStore {
         Supplier<Optional<Cached>> appendTo(Pipeline pipeline);
     }
 
-    private List<Optional<Cached>> readAll(List<Query> queries) throws DerivedStoreException {
-        return read(redis -> {
+    private List<Optional<Cached>> readAll(List<Query> queries, boolean ignoreBreaker) throws DerivedStoreException {
+        return read(ignoreBreaker, redis -> {
             try (Pipeline pipeline = redis.pipelined()) {
                 List<Supplier<Optional<Cached>>> parsers = new ArrayList<>(queries.size());
                 for (Query query : queries) {
@@ -212,8 +212,8 @@ public final class RedisCache implements WatermarkStore {
     }
 
     /** The member that was last cached with an account, if any. It may have unbound the account since. */
-    public List<Long> candidates(Account account) throws DerivedStoreException {
-        return read(redis -> {
+    public List<Long> candidates(Account account, boolean ignoreBreaker) throws DerivedStoreException {
+        return read(ignoreBreaker, redis -> {
             String key = redis.get("account:" + account);
             return key == null ? List.of() : List.of(Long.valueOf(key.substring(key("").length(), key.indexOf(' '))));
         });
@@ -365,14 +365,14 @@ public final class RedisCache implements WatermarkStore {
     public record Cached(MemberDocument document, long stalenessMillis) {}
 
     /** Reads a member and the age of its shard's watermark from the same server; null on a miss. */
-    public @Nullable Cached get(String member, Shard shard) throws DerivedStoreException {
+    public @Nullable Cached get(String member, Shard shard, boolean ignoreBreaker) throws DerivedStoreException {
         Query query = pipeline -> {
             Response<Long> ttl = pipeline.pttl(watermarkKey(shard));
             Response<List<String>> fields = pipeline.hmget(key(member), "v", "d");
             return () -> Optional.ofNullable(toDocument(member, fields.get()))
                     .map(document -> new Cached(document, stalenessMillis(ttl.get())));
         };
-        return batcher.read(query).orElse(null);
+        return (ignoreBreaker ? readAll(List.of(query), true).get(0) : batcher.read(query)).orElse(null);
     }
 
     static String watermarkKey(Shard shard) {

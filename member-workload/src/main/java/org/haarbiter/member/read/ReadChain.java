@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.Semaphore;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import org.haarbiter.member.core.Account;
@@ -38,6 +39,10 @@ public final class ReadChain implements MemberReader, AutoCloseable {
     /** A source that was further behind when an outage began has a fault of its own, so it is not used in the outage. */
     private static final long MAX_LAG_BEFORE_OUTAGE_MILLIS = 30_000;
 
+    /** Bounds the request threads that wait for a source whose breaker is open. */
+    private static final int MAX_LAST_RESORT_READS = 20;
+
+    private final Semaphore lastResortSlots = new Semaphore(MAX_LAST_RESORT_READS);
     private final ReadSettings settings;
     private final ShardMap shards;
     private final ReadSources sources;
@@ -69,7 +74,8 @@ public final class ReadChain implements MemberReader, AutoCloseable {
     @Override
     public @Nullable ReadResult member(String caller, long id, long minVersion, long maxStalenessMillis)
             throws ShardException {
-        return count("id", new Read(caller, maxStalenessMillis, found -> found.version() >= minVersion).member(id));
+        Read read = new Read(caller, maxStalenessMillis, found -> found.version() >= minVersion);
+        return count("id", read.run(() -> read.member(id)));
     }
 
     @Override
@@ -78,7 +84,8 @@ public final class ReadChain implements MemberReader, AutoCloseable {
         String entry = MemberDocument.entry(account);
         long bound = sources.mayBeLocked(account) ? 0 : maxStalenessMillis;
         Predicate<ReadResult> isOwner = found -> found.body().contains(entry) && !unbindings.supersedes(account, found);
-        return count("account", new Read(caller, bound, isOwner).account(account));
+        Read read = new Read(caller, bound, isOwner);
+        return count("account", read.run(() -> read.account(account)));
     }
 
     /** Records that a member does not have an account at this version, so that lookups skip its earlier documents. */
@@ -99,7 +106,12 @@ public final class ReadChain implements MemberReader, AutoCloseable {
         return result;
     }
 
-    /** One request. It reads each member once, and waits for each unavailable group once. */
+    private interface Pass<E extends Exception> {
+        @Nullable
+        ReadResult run() throws ShardException, E;
+    }
+
+    /** One request. It reads each member once per pass, and waits for each unavailable group once. */
     private final class Read {
         private final String caller;
         private final long boundMillis;
@@ -111,12 +123,35 @@ public final class ReadChain implements MemberReader, AutoCloseable {
         private final Map<Long, Optional<ReadResult>> verified = new HashMap<>();
 
         private final Map<Long, ShardException> unverified = new HashMap<>();
+        private boolean lastResort;
 
         Read(String caller, long maxStalenessMillis, Predicate<ReadResult> matches) {
             this.caller = caller;
             this.boundMillis = Math.min(maxStalenessMillis, settings.maxStalenessMillis());
             this.outageBoundMillis = Math.min(maxStalenessMillis, settings.outageStalenessMillis());
             this.matches = matches;
+        }
+
+        /** Makes a second pass if the first fails, because a slow cache or replica is better than no answer. */
+        <E extends Exception> @Nullable ReadResult run(Pass<E> pass) throws ShardException, E {
+            try {
+                return pass.run();
+            } catch (ShardException e) {
+                if (boundMillis == 0 || !lastResortSlots.tryAcquire()) {
+                    throw e;
+                }
+                try {
+                    lastResort = true;
+                    failedGroups.put(e.group(), e);
+                    for (long candidate : List.copyOf(unverified.keySet())) {
+                        unverified.remove(candidate);
+                        ReadResult unused = verify(candidate);
+                    }
+                    return pass.run();
+                } finally {
+                    lastResortSlots.release();
+                }
+            }
         }
 
         /** Returns a result that matches, or whatever the primary has. */
@@ -127,7 +162,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
             }
             ReadResult newest = null;
             for (Source source : LOCAL_SOURCES) {
-                ReadResult found = sources.member(source, caller, id);
+                ReadResult found = sources.member(source, caller, id, lastResort);
                 if (found == null) {
                     continue;
                 }
@@ -147,7 +182,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
                     failedGroups.put(group, e);
                 }
             }
-            ReadResult indexed = sources.member(Source.SEARCH, caller, id);
+            ReadResult indexed = sources.member(Source.SEARCH, caller, id, lastResort);
             newest = indexed == null ? newest : indexed.orNewer(newest);
             if (newest != null && matches.test(newest)) {
                 long staleness = newest.stalenessMillis();
@@ -207,7 +242,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
 
         /** Returns a candidate that has the account within the normal bound; null if there is none. */
         private @Nullable ReadResult verifyCandidates(Source source, Account account) {
-            for (long candidate : sources.candidates(source, caller, account)) {
+            for (long candidate : sources.candidates(source, caller, account, lastResort)) {
                 ReadResult found = verify(candidate);
                 if (found != null && !found.degraded()) {
                     return found;

@@ -6,14 +6,17 @@ import org.haarbiter.member.core.AccountLockedException;
 import org.haarbiter.member.core.ShardException;
 import org.jspecify.annotations.Nullable;
 
-/** The queries of the {@link ReadChain}. Thread-safe. */
+/**
+ * The queries of the {@link ReadChain}. With {@code lastResort}, the cache and the replicas are read even if their
+ * breakers are open. Thread-safe.
+ */
 interface ReadSources extends AutoCloseable {
     /** Reads from the cache, a replica or search; null if that is not configured, unavailable or lacks the member. */
     @Nullable
-    ReadResult member(Source source, String caller, long member);
+    ReadResult member(Source source, String caller, long member, boolean lastResort);
 
     /** The members that may have an account, according to the cache, a replica or search; possibly outdated. */
-    List<Long> candidates(Source source, String caller, Account account);
+    List<Long> candidates(Source source, String caller, Account account, boolean lastResort);
 
     /** The cache's candidate for an account with its document, in one round trip; null if either is missing. */
     @Nullable

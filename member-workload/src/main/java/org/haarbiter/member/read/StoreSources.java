@@ -50,13 +50,13 @@ final class StoreSources implements ReadSources {
     }
 
     @Override
-    public @Nullable ReadResult member(Source source, String caller, long member) {
+    public @Nullable ReadResult member(Source source, String caller, long member, boolean lastResort) {
         Shard shard = settings.shards().ofMember(member);
         try {
             return switch (source) {
-                case CACHE -> cache == null ? null : toResult(cache.get(Long.toString(member), shard));
+                case CACHE -> cache == null ? null : toResult(cache.get(Long.toString(member), shard, lastResort));
                 case REPLICA -> {
-                    ShardReader.Replicated found = shards.memberFromReplica(member);
+                    ShardReader.Replicated found = shards.memberFromReplica(member, lastResort);
                     yield found == null
                             ? null
                             : ReadResult.of(MemberDocument.of(found.member()), source, age(found.heartbeatMillis()));
@@ -98,11 +98,11 @@ final class StoreSources implements ReadSources {
     }
 
     @Override
-    public List<Long> candidates(Source source, String caller, Account account) {
+    public List<Long> candidates(Source source, String caller, Account account, boolean lastResort) {
         try {
             return switch (source) {
-                case CACHE -> cache == null ? List.of() : cache.candidates(account);
-                case REPLICA -> shards.ownerFromReplica(account);
+                case CACHE -> cache == null ? List.of() : cache.candidates(account, lastResort);
+                case REPLICA -> shards.ownerFromReplica(account, lastResort);
                 case SEARCH -> search == null ? List.of() : search.candidates(caller, account);
                 case SHARD, LEGACY ->
                     throw new IllegalArgumentException("a primary's failure must not look like a miss");

@@ -91,11 +91,12 @@ public final class ShardReader {
     }
 
     /** Reads a member in one attempt; null if the replicas lack it, or are not configured, busy or unhealthy. */
-    public @Nullable Replicated memberFromReplica(long member) throws ShardException {
+    public @Nullable Replicated memberFromReplica(long member, boolean ignoreBreaker) throws ShardException {
         Shard shard = shards.ofMember(member);
         String schema = group(shard.group()).shards().get(0).schema();
         List<MemberRow> rows = onReplica(
                 shard,
+                ignoreBreaker,
                 connection -> selectMember(connection, shard, member, "(SELECT millis FROM " + schema + ".heartbeat)"));
         return rows.isEmpty()
                 ? null
@@ -134,9 +135,9 @@ public final class ShardReader {
     }
 
     /** The owner of an unlocked account, if a replica has one. */
-    public List<Long> ownerFromReplica(Account account) throws ShardException {
+    public List<Long> ownerFromReplica(Account account, boolean ignoreBreaker) throws ShardException {
         Shard shard = shards.ofAccount(account);
-        return onReplica(shard, selectOwner(shard, account)).stream()
+        return onReplica(shard, ignoreBreaker, selectOwner(shard, account)).stream()
                 .filter(row -> !row.locked())
                 .map(OwnerRow::member)
                 .toList();
@@ -205,11 +206,12 @@ public final class ShardReader {
         }
     }
 
-    private <T> List<T> onReplica(Shard shard, Work<List<T>> work) throws ShardException {
+    private <T> List<T> onReplica(Shard shard, boolean ignoreBreaker, Work<List<T>> work) throws ShardException {
         Group group = group(shard.group());
         Breaker breaker = group.replicas();
-        if (breaker == null
-                || breaker.diverts(() -> executor.replicas(shard.group()).attempt(shard.group(), trial(group)))) {
+        Breaker.Call<?, ShardException> trial =
+                () -> executor.replicas(shard.group()).attempt(shard.group(), trial(group));
+        if (breaker == null || (!ignoreBreaker && breaker.diverts(trial))) {
             return List.of();
         }
         return Objects.requireNonNullElse(

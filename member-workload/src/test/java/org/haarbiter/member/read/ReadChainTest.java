@@ -34,6 +34,7 @@ class ReadChainTest {
     private final List<ReadResult> stored = new ArrayList<>();
     private final Set<String> down = new HashSet<>();
     private final Set<String> openBreakers = new HashSet<>();
+    private final Set<Source> slow = new HashSet<>();
     private final List<String> primaryQueries = new ArrayList<>();
     private final ReadChain chain =
             new ReadChain(new ReadSettings(5_000, 600_000, List.of()), SHARDS, new InMemorySources());
@@ -122,6 +123,21 @@ class ReadChainTest {
         assertThat(primaryQueries).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"CACHE", "REPLICA"})
+    void slowSourceIsLastResortWithinBound(Source source) throws Exception {
+        store(source, 1, 2, 1_000, ANNA);
+        store(Source.SHARD, 1, 2, 0, ANNA);
+        slow.add(source);
+        assertThat(lookUp(ANY)).isEqualTo("1 shard");
+        for (String group : List.of(group(1), ACCOUNT_GROUP)) {
+            down.add(group);
+            assertThat(lookUp(ANY)).isEqualTo("1 " + source.label());
+            assertThat(chain.member("", 1, 0, ANY)).isEqualTo(stored.get(0));
+            assertThat(lookUp(999)).isEqualTo("unavailable");
+        }
+    }
+
     @Test
     void minVersionSkipsOlderSources() throws Exception {
         store(Source.CACHE, 1, 1, 1);
@@ -172,8 +188,8 @@ class ReadChainTest {
     }
 
     private final class InMemorySources implements ReadSources {
-        private Stream<ReadResult> in(Source source) {
-            return stored.stream().filter(found -> found.source() == source);
+        private Stream<ReadResult> in(Source source, boolean lastResort) {
+            return stored.stream().filter(found -> found.source() == source && (lastResort || !slow.contains(source)));
         }
 
         private void query(String group) throws ShardException {
@@ -184,8 +200,8 @@ class ReadChainTest {
         }
 
         @Override
-        public @Nullable ReadResult member(Source source, String caller, long member) {
-            return in(source)
+        public @Nullable ReadResult member(Source source, String caller, long member, boolean lastResort) {
+            return in(source, lastResort)
                     .filter(found -> found.member() == member)
                     .findAny()
                     .orElse(null);
@@ -193,12 +209,12 @@ class ReadChainTest {
 
         @Override
         public @Nullable ReadResult cachedCandidate(Account account) {
-            return in(Source.CACHE).findAny().orElse(null);
+            return in(Source.CACHE, false).findAny().orElse(null);
         }
 
         @Override
-        public List<Long> candidates(Source source, String caller, Account account) {
-            return in(source)
+        public List<Long> candidates(Source source, String caller, Account account, boolean lastResort) {
+            return in(source, lastResort)
                     .filter(found -> found.body().contains(account.name()))
                     .map(ReadResult::member)
                     .toList();
@@ -207,7 +223,7 @@ class ReadChainTest {
         @Override
         public @Nullable ReadResult memberFromPrimary(long member) throws ShardException {
             query(group(member));
-            return member(Source.SHARD, "", member);
+            return member(Source.SHARD, "", member, false);
         }
 
         @Override
@@ -216,7 +232,7 @@ class ReadChainTest {
             if (locked) {
                 throw new AccountLockedException(account);
             }
-            return candidates(Source.SHARD, "", account).stream().findAny().orElse(null);
+            return candidates(Source.SHARD, "", account, false).stream().findAny().orElse(null);
         }
 
         @Override

@@ -518,7 +518,7 @@ class MemberDerivedStoresIT {
     }
 
     private RedisCache.@Nullable Cached cached(int member) throws DerivedStoreException {
-        return cache().get(Integer.toString(member), shard());
+        return cache().get(Integer.toString(member), shard(), false);
     }
 
     private void fillCache(int member) {

@@ -111,6 +111,13 @@ class MemberReadsIT {
         replica.delay(300);
         assertNextSourceTakesOver("replica", "shard");
         assertThat(metric("member_remote_reads_total{source=\"shard\"")).isGreaterThan(remote + MEMBERS);
+        primaryA.disconnect();
+        primaryB.disconnect();
+        for (String path : List.copyOf(expected.keySet()).subList(0, 2)) {
+            await("a slow source is the last resort").until(() -> get(path).statusCode() == 200);
+        }
+        primaryA.restore();
+        primaryB.restore();
         replica.restore();
         awaitAllFrom("replica");
         cache.restore();
