@@ -21,7 +21,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh dns [--names N] [--seconds N] [--rounds N] [--rate QUERIES_PER_SECOND] [--only NAME,...] [--java-flags FLAGS] [--json]
        scripts/bench.sh dns --conformance [--server embedded|BIND|Knot|PowerDNS] [--packets N] [--seed N]
        scripts/bench.sh dns-propagation [--runs N] [--profile fast|normal|wan] [--json]
-       scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only] [--rounds N] [--json]
+       scripts/bench.sh member [--runs N] [--shards 16,1000] [--beside CHECKOUT] [--throughput-only | --idle-only] [--rounds N] [--json]
        scripts/bench.sh migration [--members N] [--json]
        scripts/bench.sh simulate [--seeds N] [--from N] [--step N] [--seed N] [--groups N]
        scripts/bench.sh fuzz [--inputs N] [--seed N]

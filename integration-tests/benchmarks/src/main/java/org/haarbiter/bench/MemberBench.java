@@ -94,12 +94,15 @@ public final class MemberBench implements Callable<Integer> {
 
     @Option(
             names = "--rounds",
-            description = "throughput measurements per kind of request (default: ${DEFAULT-VALUE})",
+            description = "repetitions of each throughput or idle measurement (default: ${DEFAULT-VALUE})",
             defaultValue = "12")
     private int rounds;
 
     @Option(names = "--throughput-only", description = "measure only the requests per second of service CPU time")
     private boolean throughputOnly;
+
+    @Option(names = "--idle-only", description = "measure only the CPU time of an idle service, for each of --shards")
+    private boolean idleOnly;
 
     @Option(names = "--json", description = "print the results as one JSON object on the last line")
     private boolean json;
@@ -122,6 +125,10 @@ public final class MemberBench implements Callable<Integer> {
             System.err.println("--rounds " + rounds + " (must be 1 or more)");
             return CommandLine.ExitCode.USAGE;
         }
+        if (idleOnly && (throughputOnly || beside != null)) {
+            System.err.println("--idle-only cannot be combined with --throughput-only or --beside");
+            return CommandLine.ExitCode.USAGE;
+        }
         if (beside != null) {
             Path launcher = beside.toAbsolutePath().resolve("scripts/member");
             if (!Files.isExecutable(launcher)) {
@@ -130,8 +137,15 @@ public final class MemberBench implements Callable<Integer> {
             }
             results.put("other_requests_per_cpu_second", MemberThroughput.measure(launcher.toString(), rounds));
         }
-        results.put("requests_per_cpu_second", MemberThroughput.measure(Checkout.launcher("member"), rounds));
-        if (!throughputOnly) {
+        String member = Checkout.launcher("member");
+        if (idleOnly) {
+            for (int count : shards) {
+                results.put("idle_cpu_ms_per_second_" + count, MemberThroughput.measureIdle(member, count, rounds));
+            }
+        } else {
+            results.put("requests_per_cpu_second", MemberThroughput.measure(member, rounds));
+        }
+        if (!throughputOnly && !idleOnly) {
             measureManagedGroup();
         }
         if (json) {

@@ -1,8 +1,10 @@
 package org.haarbiter.bench;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.Socket;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -15,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BiConsumer;
@@ -41,6 +44,8 @@ final class MemberThroughput {
     private static final int CPU_SECONDS_PER_ROUND = 1;
     private static final long COMPILER_POLL_NANOS = 200_000_000;
     private static final int MAX_COMPILER_POLLS = 50;
+    private static final long IDLE_ROUND_NANOS = 10_000_000_000L;
+    private static final int BUCKETS = 4_096;
     private static final String CALLER = "bench";
     private static final int MAX_ATTEMPTS = 100;
     private static final String SETTINGS = """
@@ -80,12 +85,72 @@ final class MemberThroughput {
                         + "callers: {%s: {token-file: %s, rate: 1000000}}"
                                 .formatted(CALLER, SearchClients.writeTokenFile(workDir, CALLER)));
             }
-            ChildProcess schema = stack.run(launcher, "schema");
-            if (schema.exitCode() != 0) {
-                throw new IOException("member schema: " + schema.logTail());
+            ChildProcess service = serve(stack, launcher);
+            try {
+                return new MemberThroughput(service.pid(), rounds).run();
+            } catch (CompletionException e) {
+                throw new IOException("a request failed; the service's log ends with: " + service.logTail(), e);
             }
-            return new MemberThroughput(stack.serve(launcher).pid(), rounds).run();
         }
+    }
+
+    /**
+     * Prints and returns the CPU time of a service without requests, in ms per second.
+     *
+     * @param shards the number of shards, each in a group of its own on the same server
+     */
+    static double measureIdle(String launcher, int shards, int rounds) throws IOException, SQLException {
+        try (UnmanagedMemberStack stack =
+                new UnmanagedMemberStack(WorkDirectories.createTemporary("ha-arbiter-member-cost-"))) {
+            HostPort primary = UnmanagedMemberStack.PRIMARY;
+            stack.startMysql(primary)
+                    .get(0)
+                    .executeAsRoot(
+                            "SET GLOBAL table_definition_cache=20000, table_open_cache=20000, max_connections=20000",
+                            "SET GLOBAL innodb_buffer_pool_size=268435456");
+            stack.startRedis(UnmanagedMemberStack.REDIS);
+            StringBuilder yaml = new StringBuilder(UnmanagedMemberStack.CACHE + "groups:\n");
+            for (int i = 0; i < shards; i++) {
+                String buckets = BUCKETS * i / shards + "-" + (BUCKETS * (i + 1) / shards - 1);
+                yaml.append("  g%d: {writes: %s, port: %d, buckets: %s, schema-prefix: member_g%d}\n"
+                        .formatted(i, primary.host(), primary.port(), buckets, i));
+            }
+            stack.configure(yaml.toString());
+            return new MemberThroughput(serve(stack, launcher).pid(), rounds).runIdle(shards);
+        }
+    }
+
+    private static ChildProcess serve(UnmanagedMemberStack stack, String launcher) throws IOException {
+        ChildProcess schema = stack.run(launcher, "schema");
+        if (schema.exitCode() != 0) {
+            throw new IOException("member schema: " + schema.logTail());
+        }
+        return stack.serve(launcher);
+    }
+
+    private double runIdle(int shards) throws IOException {
+        double millis = 0;
+        for (int round = 0; round < rounds; round++) {
+            double before = serviceSeconds();
+            long startNanos = System.nanoTime();
+            LockSupport.parkNanos(IDLE_ROUND_NANOS);
+            millis = (serviceSeconds() - before) * 1e12 / (System.nanoTime() - startNanos);
+            // A service that cannot keep up polls less often, and would look cheap without this figure.
+            try (InputStream in = URI.create("http://" + UnmanagedMemberStack.SERVICE + "/metrics")
+                    .toURL()
+                    .openStream()) {
+                String staleness = new String(in.readAllBytes(), StandardCharsets.UTF_8)
+                        .replaceFirst("(?s).*\nmember_cache_staleness_seconds\\S* (\\S+).*", "$1");
+                System.out.printf(
+                        "idle with %d shards: %.0f ms of CPU per second, %d MB, %d threads, cache staleness %s s%n",
+                        shards,
+                        millis,
+                        ProcessStats.residentMegabytes(servicePid),
+                        ProcessStats.threads(servicePid),
+                        staleness);
+            }
+        }
+        return millis;
     }
 
     private Map<String, Object> run() throws IOException {
@@ -116,7 +181,7 @@ final class MemberThroughput {
         int sent = 0;
         for (int round = 0; round < rounds; round++) {
             awaitCompilation();
-            double before = ProcessStats.cpuSeconds(servicePid) - compilerSeconds();
+            double before = serviceSeconds();
             int sentBefore = sent;
             double seconds = 0;
             while (seconds < CPU_SECONDS_PER_ROUND) {
@@ -126,7 +191,7 @@ final class MemberThroughput {
                         batch,
                         request,
                         (i, response) -> cached.addAndGet(response.contains("Source: cache") ? 1 : 0));
-                seconds = ProcessStats.cpuSeconds(servicePid) - compilerSeconds() - before;
+                seconds = serviceSeconds() - before;
             }
             rates.add(Math.round((sent - sentBefore) / seconds));
         }
@@ -145,6 +210,10 @@ final class MemberThroughput {
                 return;
             }
         }
+    }
+
+    private double serviceSeconds() throws IOException {
+        return ProcessStats.cpuSeconds(servicePid) - compilerSeconds();
     }
 
     private double compilerSeconds() throws IOException {
