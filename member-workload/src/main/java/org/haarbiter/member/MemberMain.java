@@ -441,8 +441,7 @@ public final class MemberMain implements Runnable {
                             description = "A file with the caller's token, readable only by you (default: no token).")
                     @Nullable
                     Path tokenFile,
-            @Option(names = "--rate", defaultValue = "100", description = "Writes per second (default: 100).")
-                    int rate,
+            @Option(names = "--rate", defaultValue = "100", description = "Writes per second (default: 100).") int rate,
             @Option(names = "--reads", defaultValue = "2", description = "Members read for each write (default: 2).")
                     int reads,
             @Option(

@@ -217,7 +217,9 @@ public final class MemberDemo implements Callable<Integer> {
                 delayMillis, targetMet ? "meets" : "misses", BINDING_DELAY_TARGET_MILLIS));
         results.put("binding_delay_ms", delayMillis);
         results.put("binding_delay_target_met", targetMet);
-        int failedReads = parse(loss.load(), LoadGenerator.Summary.class).reads().failed()
+        int failedReads = parse(loss.load(), LoadGenerator.Summary.class)
+                        .reads()
+                        .failed()
                 + parse(loss.verification(), Verification.class).lookups().failedWhileBound();
         Demo.log("failed reads by ID and lookups of bound accounts in the north: " + failedReads + " (must be 0)");
         return passed

@@ -92,8 +92,8 @@ public final class DnsResolver {
                 lastFailure = new UnknownHostException(
                         describe(index) + " returned no address (" + Rcode.string(response.getRcode()) + ")");
             } catch (IOException e) {
-                lastFailure = new IOException(
-                        describe(index) + " did not respond (check 'dns' in the settings): " + e, e);
+                lastFailure =
+                        new IOException(describe(index) + " did not respond (check 'dns' in the settings): " + e, e);
             }
         }
         throw lastFailure == null ? new UnknownHostException(name) : lastFailure;

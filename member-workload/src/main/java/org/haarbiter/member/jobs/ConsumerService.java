@@ -88,7 +88,8 @@ public final class ConsumerService implements AutoCloseable {
                     null,
                     new HttpListener.Capacity(2, 16, 64, 16),
                     request -> request.uri().getRawPath().equals("/metrics")
-                            ? new Reply(200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry))
+                            ? new Reply(
+                                    200, MetricsText.CONTENT_TYPE, MetricsText.of(CollectorRegistry.defaultRegistry))
                             : new Reply(404, "text/plain", "not found (must be /metrics)\n"));
             closers.add(listener::close);
         } catch (IOException e) {

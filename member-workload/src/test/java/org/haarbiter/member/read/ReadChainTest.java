@@ -232,7 +232,9 @@ class ReadChainTest {
             if (locked) {
                 throw new AccountLockedException(account);
             }
-            return candidates(Source.SHARD, "", account, false).stream().findAny().orElse(null);
+            return candidates(Source.SHARD, "", account, false).stream()
+                    .findAny()
+                    .orElse(null);
         }
 
         @Override
