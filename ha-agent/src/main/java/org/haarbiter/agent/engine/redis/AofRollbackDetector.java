@@ -112,6 +112,10 @@ final class AofRollbackDetector {
                     && info.persistence().aofEnabled()
                     && info.memory().keys() > 0) {
                 generation = readGeneration();
+                if (generation != UNKNOWN) {
+                    // A second read could find restored files, and record them as this process's own.
+                    generationReadAt = baseChanges;
+                }
                 prior = compare(before, bytes, generation);
             } else {
                 prior = PriorPosition.NONE;

@@ -26,10 +26,13 @@ class AofRollbackDetectorTest {
         base = Files.move(base, base.resolveSibling("a.aof." + generation + ".base.rdb"));
     }
 
+    private static ServerInfo info(String role, long bytes) {
+        return ServerInfo.parse(role + "aof_enabled:1\ndb0:keys=5,expires=0\naof_current_size:" + bytes + "\n");
+    }
+
     private PriorPosition probe(String instance, String role, String appendfsync, long bytes) {
         AofRollbackDetector detector = new AofRollbackDetector(directory.resolve("state"), () -> directory);
-        ServerInfo info =
-                ServerInfo.parse(role + "aof_enabled:1\ndb0:keys=5,expires=0\naof_current_size:" + bytes + "\n");
+        ServerInfo info = info(role, bytes);
         detector.observe(instance, info, appendfsync, !info.rejectsWrites(), 0);
         detector.save();
         return detector.prior(instance);
@@ -71,6 +74,16 @@ class AofRollbackDetectorTest {
         runAsPrimary("one", "always");
         setGeneration(4);
         assertThat(restart("two", 80_000).rolledBack()).isTrue();
+    }
+
+    @Test
+    void restoreBeforeFirstSaveOfRestartedServerIsRollback() throws IOException {
+        runAsPrimary("one", "always");
+        AofRollbackDetector detector = new AofRollbackDetector(directory.resolve("state"), () -> directory);
+        detector.observe("two", info("role:slave\nmaster_replid:b1\n", 5_000), "always", false, 0);
+        setGeneration(4);
+        detector.save();
+        assertThat(restart("three", 80_000).rolledBack()).isTrue();
     }
 
     @Test
