@@ -24,6 +24,7 @@ import java.util.function.BiConsumer;
 import java.util.function.IntFunction;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.os.DaemonThreads;
+import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.cluster.ProcessStats;
 import org.haarbiter.testkit.cluster.SearchClients;
@@ -45,7 +46,6 @@ final class MemberThroughput {
     private static final long COMPILER_POLL_NANOS = 200_000_000;
     private static final int MAX_COMPILER_POLLS = 50;
     private static final long IDLE_ROUND_NANOS = 10_000_000_000L;
-    private static final int BUCKETS = 4_096;
     private static final String CALLER = "bench";
     private static final int MAX_ATTEMPTS = 100;
     private static final String SETTINGS = """
@@ -111,7 +111,7 @@ final class MemberThroughput {
             stack.startRedis(UnmanagedMemberStack.REDIS);
             StringBuilder yaml = new StringBuilder(UnmanagedMemberStack.CACHE + "groups:\n");
             for (int i = 0; i < shards; i++) {
-                String buckets = BUCKETS * i / shards + "-" + (BUCKETS * (i + 1) / shards - 1);
+                String buckets = ShardMap.BUCKETS * i / shards + "-" + (ShardMap.BUCKETS * (i + 1) / shards - 1);
                 yaml.append("  g%d: {writes: %s, port: %d, buckets: %s, schema-prefix: member_g%d}\n"
                         .formatted(i, primary.host(), primary.port(), buckets, i));
             }

@@ -3,7 +3,6 @@ package org.haarbiter.testkit.cluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.SQLException;
 import java.util.Set;
 import java.util.TreeSet;
@@ -27,10 +26,8 @@ public final class LegacyFixture implements AutoCloseable {
      * @param workDir the directory of the service's settings; receives the credentials and the log
      */
     public LegacyFixture(Path workDir, int members) throws IOException, SQLException {
-        Path credentials = Files.createFile(
-                workDir.resolve("legacy-credentials.yaml"),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        Files.writeString(credentials, "user: member\npassword: " + PASSWORD + "\n");
+        Path credentials = workDir.resolve("legacy-credentials.yaml");
+        WorkDirectories.writeSecret(credentials, "user: member\npassword: " + PASSWORD + "\n");
         server = new PostgresServer(directory, new HostPort("127.0.0.1", 25_432), workDir.resolve("postgres.log"));
         server.execute(
                 "CREATE ROLE member LOGIN PASSWORD '" + PASSWORD + "'",

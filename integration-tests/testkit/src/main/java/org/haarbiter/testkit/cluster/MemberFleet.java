@@ -8,7 +8,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -612,10 +611,7 @@ public final class MemberFleet implements AutoCloseable {
     }
 
     private void writeCredentials(String name, String user, String password) throws IOException {
-        Path file = Files.createFile(
-                workDir.resolve(name),
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        Files.writeString(file, "user: " + user + "\npassword: " + password + "\n");
+        WorkDirectories.writeSecret(workDir.resolve(name), "user: " + user + "\npassword: " + password + "\n");
     }
 
     private static void awaitLine(Path log, String line) throws IOException {

@@ -6,9 +6,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -48,9 +46,9 @@ public final class SearchClients implements AutoCloseable {
      */
     public static Path writeTokenFile(Path directory, String caller) {
         try {
-            Path file = Files.writeString(directory.resolve(caller + ".token"), token(caller));
-            return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"))
-                    .toAbsolutePath();
+            Path file = directory.resolve(caller + ".token");
+            WorkDirectories.writeSecret(file, token(caller));
+            return file.toAbsolutePath();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

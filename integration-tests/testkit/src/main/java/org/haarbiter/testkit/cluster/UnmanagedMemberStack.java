@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -42,11 +41,7 @@ public final class UnmanagedMemberStack implements AutoCloseable {
     /** Starts nothing yet. */
     public UnmanagedMemberStack(Path workDir) throws IOException {
         this.workDir = workDir;
-        Files.writeString(
-                Files.createFile(
-                        workDir.resolve("login.yaml"),
-                        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"))),
-                "user: member\npassword: member-test\n");
+        WorkDirectories.writeSecret(workDir.resolve("login.yaml"), "user: member\npassword: member-test\n");
     }
 
     /** Starts a primary at the first address, and its replicas at the others. */
