@@ -110,6 +110,7 @@ public final class MemberServer implements AutoCloseable {
             "POST members/1", "GET members/1", "GET members/2", "GET accounts/3", "PUT members/5", "DELETE members/5");
     private static final Pattern TOKEN = Pattern.compile("[\\x21-\\x7e]{8,100}");
     private static final Pattern MILLIS = Pattern.compile("\\d{1,8}");
+    private static final Pattern LIMIT_FIRST = Pattern.compile("^(limit=[^&]*)&(.*)");
     private static final Pattern QUERY = Pattern.compile("platform=([a-z0-9][a-z0-9-]{0,19})(?:&limit=(\\d{1,3}))?");
     private static final Pattern ID = Pattern.compile("[1-9]\\d{0,18}");
 
@@ -581,7 +582,8 @@ public final class MemberServer implements AutoCloseable {
     private Reply searchByPlatform(String caller, @Nullable String query)
             throws RejectedException, DerivedStoreException {
         // Generated clients send the parameters in either order.
-        Matcher matcher = QUERY.matcher(String.valueOf(query).replaceFirst("^(limit=[^&]*)&(.*)", "$2&$1"));
+        Matcher matcher =
+                QUERY.matcher(LIMIT_FIRST.matcher(String.valueOf(query)).replaceFirst("$2&$1"));
         if (!matcher.matches()) {
             throw new RejectedException(
                     400,

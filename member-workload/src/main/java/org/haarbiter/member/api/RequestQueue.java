@@ -19,7 +19,7 @@ final class RequestQueue extends ArrayBlockingQueue<Runnable> {
         volatile @Nullable Runnable task;
     }
 
-    /** Empty while requests are queued. Guarded by itself. */
+    /** Empty while requests are queued. Guarded by its own monitor. */
     private final Deque<Waiter> idle = new ArrayDeque<>();
 
     RequestQueue(int capacity) {

@@ -110,9 +110,6 @@ public final class Bindings {
 
         /** Member's shard: returns whether this token has bound the account, and voids it if it is unused. */
         TokenState resolveToken(long member, Account account, String token) throws ShardException;
-
-        /** Member's shard: {@link Result#BOUND} or {@link Result#FREE}. */
-        BindResponse lookup(long member, Account account) throws ShardException;
     }
 
     private final Steps steps;

@@ -6,12 +6,12 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Locale;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,7 +79,7 @@ public record OutageReport(
                 item -> rows.computeIfAbsent(item, key -> new ArrayList<>()).add(item));
         List<RequestCount> counts = new ArrayList<>();
         rows.forEach((first, row) -> counts.add(new RequestCount(
-                first.request().name().toLowerCase(Locale.ROOT).replace('_', '-'),
+                SettingsSection.kebab(first.request()),
                 first.status(),
                 first.failed() ? row.size() : 0,
                 first.failed() ? 0 : row.size(),

@@ -2,9 +2,6 @@ package org.haarbiter.member.settings;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.Base64;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -14,6 +11,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.OwnerOnlyFile;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.tls.KeyIds;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -134,12 +132,6 @@ public record TrafficRules(int total, int perSubject, Map<String, Caller> caller
     }
 
     private static String digest(String token) {
-        try {
-            return Base64.getEncoder()
-                    .encodeToString(
-                            MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8)));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
-        }
+        return KeyIds.sha256(token.getBytes(StandardCharsets.UTF_8));
     }
 }

@@ -352,7 +352,7 @@ public final class BindingStore implements Bindings.Steps {
         return token.equals(token(connection, shard, "binding", member, account));
     }
 
-    @Override
+    /** Member's shard: {@link Result#BOUND} or {@link Result#FREE}. */
     public BindResponse lookup(long member, Account account) throws ShardException {
         Shard shard = shards.ofMember(member);
         return executor.execute(shard, Step.NEXT, false, connection -> lookup(connection, shard, member, account));

@@ -97,6 +97,11 @@ final class GroupPool {
         return pendingSince != 0 && System.nanoTime() - pendingSince > nanos;
     }
 
+    /** Whether the group is unresponsive, and a request or probe is already waiting for it. */
+    boolean isStalled() {
+        return isUnresponsive() && hasPendingRequest();
+    }
+
     /** Whether a request or probe is in progress and will detect the group's recovery. */
     boolean hasPendingRequest() {
         return probing.get()

@@ -114,7 +114,7 @@ public final class MemberStore {
     /** Whether the member's group is unresponsive with a request pending; it may be failing over. */
     public boolean isUnresponsive(long member) {
         GroupPool group = executor.group(shards.ofMember(member).group());
-        return group.isUnresponsive() && group.hasPendingRequest();
+        return group.isStalled();
     }
 
     /** Reads a member; null if it does not exist. */

@@ -326,7 +326,7 @@ final class ShardExecutor implements AutoCloseable {
         GroupPool replicas = replicas(shard.group());
         Semaphore slots = replicas.slots(Step.FIRST);
         // While the replicas are unresponsive, one request waits for them and all others go to the primary.
-        if ((replicas.isUnresponsive() && replicas.hasPendingRequest()) || !replicaReads.tryAcquire()) {
+        if (replicas.isStalled() || !replicaReads.tryAcquire()) {
             return null;
         }
         boolean acquired = slots.tryAcquire();

@@ -75,7 +75,7 @@ public final class ShardReader {
         GroupPool pool = executor.group(name);
         // The breaker learns of a hung server only when calls time out.
         return group.primary().diverts(() -> executor.autoCommit(group.shards().get(0), trial(group)))
-                || (pool.isUnresponsive() && pool.hasPendingRequest());
+                || pool.isStalled();
     }
 
     private static Work<?> trial(Group group) {

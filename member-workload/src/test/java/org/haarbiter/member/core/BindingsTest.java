@@ -219,12 +219,6 @@ class BindingsTest {
                 return token.equals(shards.bound().get(member)) ? TokenState.BOUND : TokenState.USED;
             });
         }
-
-        @Override
-        public BindResponse lookup(long member, Account account) {
-            return (BindResponse)
-                    next(() -> new BindResponse(shards.bound().containsKey(member) ? Result.BOUND : Result.FREE, 0));
-        }
     }
 
     private static Bindings newBindings(SingleStepShards steps) {

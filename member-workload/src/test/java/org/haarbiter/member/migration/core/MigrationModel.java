@@ -464,10 +464,5 @@ final class MigrationModel {
                 return TokenState.USED;
             });
         }
-
-        @Override
-        public BindResponse lookup(long id, Account account) {
-            throw new UnsupportedOperationException("only reads use it");
-        }
     }
 }
