@@ -11,6 +11,7 @@ masters:                            # all 1, 3 or 5 voters, the same on each mas
   m3: {raft: "10.0.3.11:7101", agents: "10.0.3.11:7201", admin: "10.0.3.11:7301", site: west}
 #   add  sentinel: "10.0.1.11:26379"  to a master to serve Redis Sentinel clients there (docs/how-to/redis-sentinel.md)
 # sentinel-credentials-file: /etc/ha-arbiter/sentinel-credentials.yaml   # 'user:' and 'password:' required from these clients
+# sentinel-tls: true                # these clients must use TLS; requires the line above and a 'tls' section
 # join: true                        # start empty and wait for 'hactl master add'
 
 data-directory: /var/lib/ha-arbiter/master/raft

@@ -56,7 +56,6 @@ import org.slf4j.LoggerFactory;
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write or close closes the channel
 public final class HttpListener implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HttpListener.class);
-    private static final String[] PROTOCOLS = {"TLSv1.3", "TLSv1.2"};
     private static final int MAX_CONNECTIONS = 500;
     private static final int MAX_PER_ADDRESS = 100;
 
@@ -204,9 +203,7 @@ public final class HttpListener implements AutoCloseable {
 
     private void accept(Channel channel) {
         if (tls != null) {
-            SSLEngine engine = tls.serverContext().createSSLEngine();
-            engine.setUseClientMode(false);
-            engine.setEnabledProtocols(PROTOCOLS);
+            SSLEngine engine = tls.newServerEngine();
             // Optional, because a client may authenticate with a token instead.
             engine.setWantClientAuth(true);
             acceptor.addTls(

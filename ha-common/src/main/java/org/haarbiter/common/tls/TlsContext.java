@@ -463,6 +463,17 @@ public final class TlsContext {
         return ((JdkSslContext) server()).context();
     }
 
+    /**
+     * Creates the engine for one connection from a third-party client, with the current certificate. It accepts TLS 1.3
+     * and 1.2, and requests no client certificate.
+     */
+    public SSLEngine newServerEngine() {
+        SSLEngine engine = serverContext().createSSLEngine();
+        engine.setUseClientMode(false);
+        engine.setEnabledProtocols(new String[] {"TLSv1.3", "TLSv1.2"});
+        return engine;
+    }
+
     /** The client context for other protocols than the link. Request it for each connection. */
     public SslContext client() {
         return loaded.client();

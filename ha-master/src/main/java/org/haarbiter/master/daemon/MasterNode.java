@@ -42,6 +42,7 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateMetrics;
+import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.CertificateReloader;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsDirectory;
@@ -225,7 +226,8 @@ public final class MasterNode implements AutoCloseable {
                         this::publishSentinelEvent);
         this.sentinel = sentinelSettings == null || sentinelGroups == null
                 ? null
-                : new SentinelServer(sentinelSettings, sentinelGroups, log::catchUp);
+                : new SentinelServer(
+                        sentinelSettings, settings.security().sentinelTls() ? tls : null, sentinelGroups, log::catchUp);
         this.admission = new AgentAdmission(settings, tls, loop);
         this.descriptors = new DescriptorBudget(
                 DescriptorBudget.processLimit(),
@@ -403,6 +405,18 @@ public final class MasterNode implements AutoCloseable {
                         "Set sentinel-credentials-file: FILE.");
     }
 
+    /** Returns a warning if the Sentinel port presents a certificate that does not name its host; otherwise null. */
+    static @Nullable Problem sentinelCertificateProblem(MasterSettings settings, CertificateNames names) {
+        HostPort sentinel = settings.self().sentinel();
+        return sentinel == null || !settings.security().sentinelTls() || names.matchesHost(sentinel.host())
+                ? null
+                : Problem.warning(
+                        ProblemCode.TLS_CERTIFICATE_REJECTED,
+                        "The master's certificate does not name " + sentinel.host()
+                                + ", so clients that connect to its Sentinel port at that address reject it.",
+                        "Issue a certificate that also names this host with make-certs.sh.");
+    }
+
     /**
      * Creates a backup without involving the decision thread, because the state is immutable. Thread-safe.
      *
@@ -504,6 +518,10 @@ public final class MasterNode implements AutoCloseable {
         CertificateReloader reloader = certReloader;
         if (reloader != null) {
             problems.addAll(reloader.problems());
+        }
+        if (tls != null) {
+            Stream.ofNullable(sentinelCertificateProblem(settings, tls.ownNames()))
+                    .forEach(problems::add);
         }
         // Without TLS, the operator has chosen to trust the network. Without Redis groups the port reveals no server.
         if (settings.security().tls() != null

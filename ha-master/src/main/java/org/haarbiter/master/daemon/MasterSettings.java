@@ -142,12 +142,14 @@ public record MasterSettings(
      * The authentication and authorization settings.
      *
      * @param sentinelCredentials the credentials required from Redis Sentinel clients; null for none
+     * @param sentinelTls true if the Sentinel port uses TLS, which requires {@code sentinelCredentials} and {@code tls}
      * @param tls the TLS settings for agents, Raft and the admin port; null for plain text, only on loopback or a
      *     private network
      * @param access the access rules of the admin port; null if unset, which the settings file allows only without TLS
      */
     public record Security(
             @Nullable Credentials sentinelCredentials,
+            boolean sentinelTls,
             @Nullable TlsSettings tls,
             @Nullable AccessSettings access) {}
 
@@ -336,6 +338,7 @@ public record MasterSettings(
                 dns.isPresent() ? dns(dns) : null,
                 new Security(
                         sentinelCredentials(root),
+                        sentinelTls(root, tls.isPresent()),
                         TlsSettings.readForArbiter(tls, root.name("cluster-id")),
                         access(access, tls.isPresent(), masters.get(name))),
                 hooks(root.section("hooks")),
@@ -423,6 +426,23 @@ public record MasterSettings(
     private static @Nullable Credentials sentinelCredentials(SettingsSection root) {
         String key = "sentinel-credentials-file";
         return root.has(key) ? Credentials.read(root, key, root.path(key)) : null;
+    }
+
+    private static boolean sentinelTls(SettingsSection root, boolean hasTls) {
+        String key = "sentinel-tls";
+        boolean enabled = root.flag(key, false);
+        root.check(
+                !enabled || hasTls,
+                key,
+                true,
+                "requires a 'tls' section, whose certificate the Sentinel port presents");
+        // Without a login, every client would get the limits of a known address, which allow many handshakes.
+        root.check(
+                !enabled || root.has("sentinel-credentials-file"),
+                key,
+                true,
+                "requires sentinel-credentials-file, because clients authenticate with a password");
+        return enabled;
     }
 
     /** The Sentinel listener's settings; null if this master has none. */

@@ -40,8 +40,9 @@ final class OutputBufferLimit {
         while (totalBytes > maxBytes) {
             Channel oldest = bytesByClient.keySet().iterator().next();
             long before = totalBytes;
-            // Closing fails its pending writes, which subtracts their bytes.
-            oldest.close();
+            // Closing fails its pending writes, which subtracts their bytes. It bypasses the handlers, because TLS
+            // would first wait for the client to read.
+            oldest.unsafe().close(oldest.newPromise());
             if (totalBytes == before) {
                 return;
             }

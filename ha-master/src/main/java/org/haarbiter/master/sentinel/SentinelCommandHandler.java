@@ -83,6 +83,11 @@ final class SentinelCommandHandler {
         return version;
     }
 
+    /** Whether the client has logged in, or needs no login. */
+    boolean isAuthenticated() {
+        return authenticated;
+    }
+
     /** The messages that this client gets for an event; empty if it hasn't subscribed to the event. */
     List<RespReply> messagesFor(String channel, String message) {
         List<RespReply> messages = new ArrayList<>();

@@ -1,13 +1,11 @@
 package org.haarbiter.master.sentinel;
 
-import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
@@ -15,9 +13,11 @@ import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.group.ChannelGroup;
 import io.netty.channel.group.DefaultChannelGroup;
 import io.netty.channel.nio.NioIoHandler;
-import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.handler.codec.DecoderException;
 import io.netty.handler.codec.PrematureChannelClosureException;
+import io.netty.handler.ssl.NotSslRecordException;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.GlobalEventExecutor;
 import io.netty.util.concurrent.ScheduledFuture;
@@ -30,9 +30,13 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
+import javax.net.ssl.SSLException;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.ratelimit.RateLimiter;
+import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.transport.TlsAcceptor;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,6 +57,10 @@ public final class SentinelServer implements AutoCloseable {
     private static final int MAX_CONNECTIONS = 20_000;
 
     private static final int MAX_PER_ADDRESS = 5_000;
+
+    /** Divides both limits, because a TLS connection also holds its keys and up to one record of 16 KB on the heap. */
+    private static final int TLS_CONNECTION_COST = 4;
+
     private static final int MAX_PIPELINED = 128;
 
     /** The command burst limit per address. A client queries when it connects and when it has lost its primary. */
@@ -61,6 +69,9 @@ public final class SentinelServer implements AutoCloseable {
     private static final int COMMANDS_PER_SECOND = 1_000;
     private static final int THROTTLE_MILLIS = 100;
     private static final int WRITE_TIMEOUT_MILLIS = 10_000;
+
+    /** With TLS, applies to the handshake and again to the login, because few connections may be unauthenticated. */
+    private static final int LOGIN_TIMEOUT_MILLIS = 5_000;
 
     /** The maximum number of connections with an incomplete command. Nearly all commands arrive in one read. */
     private static final int MAX_PARTIAL_COMMANDS = 1_000;
@@ -78,7 +89,9 @@ public final class SentinelServer implements AutoCloseable {
             THREADS, new DefaultThreadFactory("sentinel", true), NioIoHandler.newFactory());
     private final ChannelGroup clients = new DefaultChannelGroup(GlobalEventExecutor.INSTANCE);
     private final AtomicLong clientIds = new AtomicLong();
-    private final ConnectionLimits limits = new ConnectionLimits("sentinel", MAX_CONNECTIONS, MAX_PER_ADDRESS);
+    private final @Nullable TlsContext tls;
+    private final TlsAcceptor acceptor;
+    private final ConnectionLimits limits;
 
     private final Semaphore partialCommandSlots = new Semaphore(MAX_PARTIAL_COMMANDS);
 
@@ -91,13 +104,22 @@ public final class SentinelServer implements AutoCloseable {
     /**
      * Creates the server without binding.
      *
+     * @param tls the master's certificate; null for plaintext. Clients need none: they log in with the password
      * @param groups the Redis groups as this master knows them
      * @param readIndex starts a read-index request; see {@link ReadIndexBarrier}
      */
     public SentinelServer(
-            SentinelSettings settings, SentinelGroups groups, Supplier<CompletableFuture<Void>> readIndex) {
+            SentinelSettings settings,
+            @Nullable TlsContext tls,
+            SentinelGroups groups,
+            Supplier<CompletableFuture<Void>> readIndex) {
         this.bindAddress = settings.bindAddress();
         this.serverInfo = settings.serverInfo();
+        this.tls = tls;
+        int cost = tls == null ? 1 : TLS_CONNECTION_COST;
+        this.acceptor =
+                new TlsAcceptor("sentinel", MAX_CONNECTIONS / cost, MAX_PER_ADDRESS / cost, tls != null, Ticker.SYSTEM);
+        this.limits = acceptor.limits();
         this.groups = groups;
         this.barrier = new ReadIndexBarrier(readIndex);
     }
@@ -108,21 +130,12 @@ public final class SentinelServer implements AutoCloseable {
      * @throws IOException naming the address, if it cannot be bound
      */
     public void start() throws IOException {
-        ChannelFuture bound = new ServerBootstrap()
-                .group(loops)
-                .channel(NioServerSocketChannel.class)
+        ChannelFuture bound = acceptor.newBootstrap(loops, this::accept)
                 .option(ChannelOption.SO_BACKLOG, BACKLOG)
-                .option(ChannelOption.SO_REUSEADDR, true)
                 .childOption(ChannelOption.SO_KEEPALIVE, true)
                 .childOption(ChannelOption.TCP_NODELAY, true)
                 // Use heap buffers: the other listeners need direct memory, which untrusted clients must not exhaust.
                 .childOption(ChannelOption.ALLOCATOR, new UnpooledByteBufAllocator(false))
-                .childHandler(new ChannelInitializer<Channel>() {
-                    @Override
-                    protected void initChannel(Channel channel) {
-                        accept(channel);
-                    }
-                })
                 .bind(new InetSocketAddress(bindAddress.host(), bindAddress.port()))
                 .awaitUninterruptibly();
         Throwable failure = bound.cause();
@@ -140,12 +153,13 @@ public final class SentinelServer implements AutoCloseable {
         String host = channel.remoteAddress() instanceof InetSocketAddress address && address.getAddress() != null
                 ? address.getAddress().getHostAddress()
                 : "";
-        if (!limits.tryAcquire(host, System.nanoTime())) {
-            channel.close();
-            return;
-        }
-        channel.closeFuture().addListener(closed -> limits.release(host));
         clients.add(channel);
+        if (tls != null) {
+            acceptor.addTls(
+                    channel,
+                    new SslHandler(tls.newServerEngine(), acceptor.handshakeExecutor(channel)),
+                    LOGIN_TIMEOUT_MILLIS);
+        }
         channel.pipeline()
                 .addLast(
                         new RespDecoder(partialCommandSlots),
@@ -172,6 +186,7 @@ public final class SentinelServer implements AutoCloseable {
     public void close() {
         clients.close().awaitUninterruptibly();
         loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+        acceptor.close();
     }
 
     private final class Client extends SimpleChannelInboundHandler<List<String>> {
@@ -181,6 +196,9 @@ public final class SentinelServer implements AutoCloseable {
         private boolean busy;
         private @Nullable ScheduledFuture<?> writeTimeout;
 
+        /** Set from the end of the TLS handshake until the client has logged in. */
+        private @Nullable ScheduledFuture<?> loginTimeout;
+
         Client(String host, SentinelCommandHandler handler) {
             this.host = host;
             this.handler = handler;
@@ -189,6 +207,26 @@ public final class SentinelServer implements AutoCloseable {
         @Override
         public boolean acceptInboundMessage(Object message) {
             return message instanceof List;
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext context, Object event) {
+            if (event instanceof SslHandshakeCompletionEvent handshake && handshake.isSuccess()) {
+                loginTimeout = context.executor()
+                        .schedule(() -> closeUnauthenticated(context), LOGIN_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+            }
+            context.fireUserEventTriggered(event);
+        }
+
+        private void closeUnauthenticated(ChannelHandlerContext context) {
+            if (context.channel().isOpen()) {
+                recordProtocolError("no login within " + LOGIN_TIMEOUT_MILLIS + " ms");
+                context.close();
+            }
+        }
+
+        private void recordProtocolError(String message) {
+            limits.recordRejection(ConnectionLimits.Reason.PROTOCOL, host, message, System.nanoTime());
         }
 
         @Override
@@ -242,6 +280,11 @@ public final class SentinelServer implements AutoCloseable {
         }
 
         private void send(ChannelHandlerContext context, SentinelCommandHandler.Response response) {
+            if (loginTimeout != null && handler.isAuthenticated()) {
+                loginTimeout.cancel(false);
+                loginTimeout = null;
+                acceptor.onAuthenticated(context.channel());
+            }
             ChannelFuture sent = write(context.channel(), response.replies());
             if (response.closeAfter()) {
                 sent.addListener(ChannelFutureListener.CLOSE);
@@ -292,9 +335,16 @@ public final class SentinelServer implements AutoCloseable {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable error) {
+            if (error.getCause() instanceof SSLException cause) {
+                recordProtocolError(
+                        cause instanceof NotSslRecordException
+                                ? "the client does not use TLS, which sentinel-tls requires"
+                                : "TLS failed: " + cause.getMessage());
+                context.close();
+                return;
+            }
             if (error instanceof DecoderException) {
-                limits.recordRejection(
-                        ConnectionLimits.Reason.PROTOCOL, host, String.valueOf(error.getMessage()), System.nanoTime());
+                recordProtocolError(String.valueOf(error.getMessage()));
                 reject(context, String.valueOf(error.getMessage()));
                 return;
             }

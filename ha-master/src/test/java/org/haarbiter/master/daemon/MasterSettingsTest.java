@@ -15,6 +15,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.tls.CertificateNames;
 import org.haarbiter.common.tls.IdentityRules;
 import org.haarbiter.dns.DnsSettings;
 import org.haarbiter.dns.powerdns.PowerDnsApiSettings;
@@ -361,6 +362,28 @@ class MasterSettingsTest {
         assertThatThrownBy(() -> read(SENTINEL_MASTERS, "m1", "sentinel-credentials-file: sentinel.yaml\n"))
                 .isInstanceOf(SettingsException.class)
                 .hasMessageContaining("sentinel-credentials-file");
+    }
+
+    @Test
+    void sentinelTlsRequiresCertificateAndPassword() throws IOException {
+        writeSecret(directory.resolve("sentinel.yaml"), "user: clients\npassword: secret\n");
+        String login = "sentinel-credentials-file: sentinel.yaml\n";
+        String tls = "tls: {certificate: m1.crt, key: m1.key, ca: ca.crt}\naccess: {certificates: {alice: admin}}\n";
+        String enabled = "sentinel-tls: true\n";
+        assertThatThrownBy(() -> read(SENTINEL_MASTERS, "m1", enabled + login))
+                .hasMessageContaining("sentinel-tls: true (requires a 'tls' section");
+        assertThatThrownBy(() -> read(SENTINEL_MASTERS, "m1", enabled + tls))
+                .hasMessageContaining("sentinel-tls: true (requires sentinel-credentials-file");
+
+        CertificateNames names = new CertificateNames(List.of(), List.of(), List.of("10.0.1.11"));
+        assertThat(MasterNode.sentinelCertificateProblem(read(SENTINEL_MASTERS, "m1", enabled + tls + login), names))
+                .isNull();
+        assertThat(MasterNode.sentinelCertificateProblem(read(SENTINEL_MASTERS, "m2", enabled + tls + login), names))
+                .asString()
+                .contains("does not name 10.0.2.11");
+        assertThat(MasterNode.sentinelCertificateProblem(read(SENTINEL_MASTERS, "m2", tls + login), names))
+                .as("TLS is off by default")
+                .isNull();
     }
 
     @Test

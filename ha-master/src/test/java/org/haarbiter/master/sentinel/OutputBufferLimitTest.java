@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class OutputBufferLimitTest {
     private final OutputBufferLimit outputLimit = new OutputBufferLimit(1_000);
 
-    /** A client that reads only when the test tells it to. As in Netty, pending writes fail on close. */
+    /** A client that reads only when the test tells it to. As in Netty, pending writes fail when the socket closes. */
     private final class FakeClient extends ChannelOutboundHandlerAdapter {
         final EmbeddedChannel channel = new EmbeddedChannel(this);
         final List<ChannelPromise> pendingWrites = new ArrayList<>();
@@ -21,6 +21,7 @@ class OutputBufferLimitTest {
         FakeClient enqueue(int bytes) {
             ChannelPromise sent = channel.newPromise();
             pendingWrites.add(sent);
+            channel.closeFuture().addListener(closed -> sent.tryFailure(new IllegalStateException("closed")));
             outputLimit.add(channel, bytes, sent);
             return this;
         }
@@ -32,8 +33,7 @@ class OutputBufferLimitTest {
 
         @Override
         public void close(ChannelHandlerContext context, ChannelPromise promise) {
-            pendingWrites.forEach(sent -> sent.tryFailure(new IllegalStateException("closed")));
-            context.close(promise);
+            // Like the TLS handler, which waits until the client has read its close_notify.
         }
     }
 

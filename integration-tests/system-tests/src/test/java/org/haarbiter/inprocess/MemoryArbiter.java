@@ -24,6 +24,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.net.FreeEndpoint;
+import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.tls.TestCa;
@@ -85,6 +86,10 @@ final class MemoryArbiter implements AutoCloseable {
     /** The admin API's access rules for masters that start later; null makes every caller an admin. */
     MasterSettings.@Nullable AccessSettings access;
 
+    /** The login for the Sentinel ports of masters that start later, which then use TLS; null for neither. */
+    @Nullable
+    Credentials sentinelTlsLogin;
+
     /** The console settings for masters that start later. */
     ConsoleSettings console = ConsoleSettings.DEFAULTS;
 
@@ -141,7 +146,10 @@ final class MemoryArbiter implements AutoCloseable {
                         1_000,
                         new Rfc2136Settings("test.", zone, List.of(zone), "key", "hmac-sha256", "c2VjcmV0", 1)),
                 new MasterSettings.Security(
-                        null, tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name), access),
+                        sentinelTlsLogin,
+                        sentinelTlsLogin != null,
+                        tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
+                        access),
                 hooks,
                 console,
                 LogSettings.DEFAULTS);
