@@ -279,7 +279,9 @@ public final class HttpListener implements AutoCloseable {
                 executor.execute(() -> respond(context, decoded, keepAlive, last));
             } catch (URISyntaxException e) {
                 recordRejection(context, "invalid request path");
-                context.close();
+                Reply reply =
+                        new Reply(400, "text/plain; charset=utf-8", "The URL is invalid: " + e.getReason() + ".\n");
+                send(context, toHttpResponse(reply, false), false, 0);
             } catch (RejectedExecutionException e) {
                 recordRejection(context, "too many concurrent requests");
                 context.close();

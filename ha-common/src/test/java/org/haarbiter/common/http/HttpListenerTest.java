@@ -118,6 +118,23 @@ class HttpListenerTest {
         }
     }
 
+    @Test
+    void respondsToMalformedUrlWith400() throws Exception {
+        try (HttpListener listener = listen(null)) {
+            for (String url : List.of("/members/%zz", "/members/%4", "/members?name=%", "/a|b", "mailto:a")) {
+                try (Socket client = new Socket("127.76.0.1", listener.port())) {
+                    client.setSoTimeout((int) TIMEOUT.toMillis());
+                    client.getOutputStream()
+                            .write(("GET " + url + " HTTP/1.1\r\nHost: m\r\n\r\n").getBytes(StandardCharsets.US_ASCII));
+                    assertThat(new String(client.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
+                            .as(url)
+                            .startsWith("HTTP/1.1 400 Bad Request")
+                            .contains("connection: close", "The URL is invalid: ");
+                }
+            }
+        }
+    }
+
     /** The listener marks a response as complete before the client can receive it. */
     @Test
     void acceptsNextRequestImmediatelyAfterResponse() throws Exception {
