@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class HostHeader {
     private static final Pattern ADDRESS = Pattern.compile("[0-9.]+|\\[[0-9a-f:.%a-z]+]");
+    private static final Pattern PORT = Pattern.compile(":\\d+$");
 
     private HostHeader() {}
 
@@ -26,7 +27,7 @@ public final class HostHeader {
         if (header == null) {
             return null;
         }
-        String name = header.replaceFirst(":\\d+$", "").toLowerCase(Locale.ROOT);
+        String name = PORT.matcher(header).replaceFirst("").toLowerCase(Locale.ROOT);
         return ADDRESS.matcher(name).matches() || name.equals("localhost") || knownHosts.contains(name) ? null : name;
     }
 }

@@ -153,9 +153,6 @@ public final class MemberServer implements AutoCloseable {
     private volatile boolean stopping;
     private volatile boolean accepting = true;
 
-    /** The last Host header that was allowed. Most requests repeat it, which saves the check. */
-    private volatile @Nullable String lastHost;
-
     /** Creates the server and starts listening. */
     public MemberServer(
             MemberSettings settings, ShardStore shards, Bindings bindings, DerivedStores stores, OutboxRelay relay)
@@ -326,9 +323,6 @@ public final class MemberServer implements AutoCloseable {
     }
 
     private void checkHost(@Nullable String header) throws RejectedException {
-        if (Objects.equals(header, lastHost)) {
-            return;
-        }
         String untrustedHost = HostHeader.untrustedHost(header, hosts);
         if (untrustedHost != null) {
             throw new RejectedException(
@@ -336,7 +330,6 @@ public final class MemberServer implements AutoCloseable {
                     "the request is for host '" + untrustedHost
                             + "' (must be an address, localhost, or one of 'allowed-hosts' in the service's settings)");
         }
-        lastHost = header;
     }
 
     private Reply status(String page) {
