@@ -7,7 +7,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import org.haarbiter.agent.process.SighupHandler;
 import org.haarbiter.common.logging.Logging;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.os.DaemonCommandLine;
@@ -15,6 +14,7 @@ import org.haarbiter.common.os.DaemonCommandLine.Exit;
 import org.haarbiter.common.os.DaemonCommandLine.Invocation;
 import org.haarbiter.common.os.DaemonCommandLine.Run;
 import org.haarbiter.common.os.DaemonCommandLine.Syntax;
+import org.haarbiter.common.os.SignalHandlers;
 import org.haarbiter.common.settings.SettingsException;
 import org.slf4j.LoggerFactory;
 
@@ -181,7 +181,7 @@ public final class AgentMain {
     private static int serve(SettingsFiles files, Path configPath) throws IOException, InterruptedException {
         AgentProcess process = new AgentProcess(
                 files, SystemdUnit.of(System.getenv(), ProcessHandle.current().pid(), configPath));
-        SighupHandler.install(process::reload);
+        SignalHandlers.onHangup(process::reload);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(process), "stop"));
         process.run();
         return 0;

@@ -19,7 +19,6 @@ final class LibC {
 
     static final int POLLIN = 0x1;
     static final int POLLOUT = 0x4;
-    static final int SIGHUP = 1;
     static final int SIGKILL = 9;
     static final int O_RDONLY = 0;
     static final int O_CLOEXEC = 0x80000;
@@ -67,9 +66,6 @@ final class LibC {
     static native int getpid() throws LastErrorException;
 
     static native int geteuid();
-
-    /** Sets the disposition of a signal; the handler 0 is {@code SIG_DFL}. */
-    static native long signal(int number, long handler);
 
     static native long syscall(long number, long first, long second, long third, long fourth) throws LastErrorException;
 

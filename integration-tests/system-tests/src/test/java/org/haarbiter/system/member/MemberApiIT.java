@@ -99,9 +99,7 @@ class MemberApiIT {
         List.of(ORDERS, SUPPORT, MARKETING).forEach(caller -> SearchClients.writeTokenFile(workDir, caller));
         String settings = writeSettings(1).toString();
         assertThat(MemberMain.execute("--config", settings, "schema")).isZero();
-        // The tests may run under nohup.
-        service = startProcess(
-                "service", "env", "--default-signal=HUP", Checkout.launcher("member"), "--config", settings, "serve");
+        service = startProcess("service", "nohup", Checkout.launcher("member"), "--config", settings, "serve");
         Polling.await("readiness", TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> get("/readyz").statusCode() == 200);

@@ -1,4 +1,4 @@
-package org.haarbiter.agent.process;
+package org.haarbiter.common.os;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -8,7 +8,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-class SighupHandlerTest {
+class SignalHandlersTest {
     @Test
     void handlesSighupUnderNohup() throws Exception {
         Process child = new ProcessBuilder(
@@ -16,7 +16,7 @@ class SighupHandlerTest {
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-cp",
                         System.getProperty("java.class.path"),
-                        SighupHandlerTest.class.getName())
+                        SignalHandlersTest.class.getName())
                 .redirectErrorStream(true)
                 .start();
         byte[] output = child.getInputStream().readAllBytes();
@@ -28,7 +28,7 @@ class SighupHandlerTest {
     /** Sends SIGHUP to itself, and exits with 0 if the handler ran. */
     public static void main(String[] arguments) throws Exception {
         CountDownLatch handled = new CountDownLatch(1);
-        SighupHandler.install(handled::countDown);
+        SignalHandlers.onHangup(handled::countDown);
         new ProcessBuilder("sh", "-c", "kill -HUP " + ProcessHandle.current().pid()).start();
         System.exit(handled.await(1, TimeUnit.MINUTES) ? 0 : 1);
     }
