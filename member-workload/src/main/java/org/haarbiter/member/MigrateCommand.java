@@ -118,7 +118,9 @@ final class MigrateCommand {
             @Mixin Reason reason,
             @Option(names = "--percent", description = "Shift this share of the reads instead.") @Nullable
                     Integer percent,
-            @Option(names = "--complete", description = "Confirm the last step, which cannot be undone.")
+            @Option(
+                            names = "--complete",
+                            description = "Confirm the last step, which stops updating the legacy database.")
                     boolean complete)
             throws ShardException, IOException, InterruptedException {
         if (percent != null) {
@@ -127,7 +129,9 @@ final class MigrateCommand {
         run((context, controller) -> controller.next(reason.withUser(), percent, complete));
     }
 
-    @Command(description = "Returns to the previous phase, also after the cut-over.")
+    @Command(
+            description =
+                    "Returns to the previous phase. From complete, it leads through reverse-copy and reverse-compare to cut-over.")
     void back(@Mixin Reason reason) throws ShardException, IOException, InterruptedException {
         run((context, controller) -> controller.back(reason.withUser()));
     }

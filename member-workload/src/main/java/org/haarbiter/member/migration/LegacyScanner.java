@@ -17,7 +17,8 @@ import org.haarbiter.member.migration.core.ScanProgress;
 
 /**
  * Reads all legacy members and records their findings. In the phases {@code copy} and {@code compare} it also copies or
- * compares them, and saves a checkpoint after each page, so it can be killed anywhere.
+ * compares them, and saves a checkpoint after each page, so it can be killed anywhere. The reverse phases do the
+ * same from the shards to the legacy database.
  */
 final class LegacyScanner {
     private static final int PAGE_SIZE = 2_000;
@@ -30,7 +31,7 @@ final class LegacyScanner {
 
     /** Whether this phase has a scan that must finish before the next step. */
     static boolean isRequired(MigrationPhase phase) {
-        return phase == MigrationPhase.COPY || phase == MigrationPhase.COMPARE;
+        return phase == MigrationPhase.COPY || phase == MigrationPhase.COMPARE || phase.isReverse();
     }
 
     /** Scans from the checkpoint to the end. Throws {@link MigrationException} as soon as the state changes. */
@@ -41,7 +42,7 @@ final class LegacyScanner {
         }
         listener.accept(progress);
         while (!progress.done()) {
-            progress = scanPage(state, progress);
+            progress = state.phase().isReverse() ? scanPageInReverse(state, progress) : scanPage(state, progress);
             if (isRequired(state.phase())) {
                 context.metadata.saveProgress(state, progress);
             }
@@ -75,11 +76,55 @@ final class LegacyScanner {
         if (page.isEmpty()) {
             finish(state, from);
         }
-        // Besides the rate limit, leave a slow legacy database idle for at least as long as the query took.
-        long minNanos = Math.max(TimeUnit.SECONDS.toNanos(page.size()) / rate, 2 * readNanos);
-        TimeUnit.NANOSECONDS.sleep(minNanos - (System.nanoTime() - startNanos));
-        long elapsedMillis = from.elapsedMillis() + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+        long elapsedMillis = from.elapsedMillis() + throttle(page.size(), startNanos, readNanos);
         return new ScanProgress(last, from.members() + page.size(), from.total(), elapsedMillis, page.isEmpty());
+    }
+
+    /** Waits until the next page is due, and returns the milliseconds since the start of this one. */
+    private long throttle(int members, long startNanos, long readNanos) throws InterruptedException {
+        // Besides the rate limit, leave a slow legacy database idle for at least as long as the query took.
+        long minNanos = Math.max(TimeUnit.SECONDS.toNanos(members) / context.settings.copyRate(), 2 * readNanos);
+        TimeUnit.NANOSECONDS.sleep(minNanos - (System.nanoTime() - startNanos));
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+    }
+
+    /** Either database may have members that the other lacks, so the page ends where the first of them has filled it. */
+    private ScanProgress scanPageInReverse(MigrationState state, ScanProgress from)
+            throws ShardException, InterruptedException {
+        long startNanos = System.nanoTime();
+        long after = from.lastMember();
+        int size = Math.min(PAGE_SIZE, context.settings.copyRate());
+        List<LegacyMember> page = context.legacy.page(after, size);
+        long readNanos = System.nanoTime() - startNanos;
+        long last = context.shards.pageEnd(
+                after,
+                page.isEmpty() ? Long.MAX_VALUE : page.get(page.size() - 1).id(),
+                size);
+        List<MemberProfile> known = page.stream()
+                .filter(member -> member.id() <= last)
+                .map(LegacyMember::storable)
+                .toList();
+        int members = state.phase() == MigrationPhase.REVERSE_COPY
+                ? context.protocol.copyBack(state, after, last, known)
+                : compareInReverse(state, known, after, last);
+        long elapsedMillis = from.elapsedMillis() + throttle(members, startNanos, readNanos);
+        return new ScanProgress(last, from.members() + members, from.total(), elapsedMillis, last == Long.MAX_VALUE);
+    }
+
+    /** Returns the number of members. A difference is not a finding, because decisions need the legacy authority. */
+    private int compareInReverse(MigrationState state, List<MemberProfile> known, long after, long last)
+            throws ShardException {
+        Set<Long> ids = new TreeSet<>(context.shards.memberIds(after, last, Integer.MAX_VALUE));
+        known.forEach(member -> ids.add(member.id()));
+        List<MigrationFinding> differences = new MemberComparator(context)
+                .confirmDifferences(state, MemberComparator.unequal(ids, known, context.shards.read(ids)));
+        if (!differences.isEmpty()) {
+            throw new MigrationException("The legacy database differs from the shards for the members "
+                    + differences.stream().map(MigrationFinding::member).toList()
+                    + ", usually because another application has written to it. Give them the shards' versions and"
+                    + " accounts there, or delete those that the shards lack. Then run 'member migrate resume'.");
+        }
+        return ids.size();
     }
 
     /** Includes the shards' own IDs in the range, to find members that the legacy database does not have. */

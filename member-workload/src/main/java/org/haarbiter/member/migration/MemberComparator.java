@@ -8,10 +8,11 @@ import java.util.stream.Collectors;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.ShardException;
+import org.haarbiter.member.migration.core.MigrationDatabase;
 import org.haarbiter.member.migration.core.MigrationFinding;
 import org.haarbiter.member.migration.core.MigrationState;
 
-/** Compares members between the databases while the legacy database is the authority and takes writes. Thread-safe. */
+/** Compares members between the databases while the authority takes writes. Thread-safe. */
 final class MemberComparator {
     private final MigrationContext context;
 
@@ -40,6 +41,15 @@ final class MemberComparator {
                 .toList();
     }
 
+    /** Those of the IDs for which the lists have different members, or only one list has a member. */
+    static List<Long> unequal(Collection<Long> ids, List<MemberProfile> first, List<MemberProfile> second) {
+        Map<Long, MemberProfile> firstById = byId(first);
+        Map<Long, MemberProfile> secondById = byId(second);
+        return ids.stream()
+                .filter(id -> !Objects.equals(firstById.get(id), secondById.get(id)))
+                .toList();
+    }
+
     /**
      * The members that differ after the log is drained, when their versions must be equal. A member that changes meanwhile
      * is skipped, because mirroring that change rewrites all of it.
@@ -48,11 +58,14 @@ final class MemberComparator {
         if (suspects.isEmpty()) {
             return List.of();
         }
-        List<MemberProfile> expected = context.legacy.read(suspects);
+        MigrationDatabase authority = context.protocol.authority(state);
+        List<MemberProfile> expected = authority.read(suspects);
         context.protocol.drainCompletely(state);
-        List<Long> mismatches = mismatches(suspects, expected);
+        List<Long> mismatches = state.phase().legacyDecides()
+                ? mismatches(suspects, expected)
+                : unequal(suspects, expected, context.legacy.read(suspects));
         Map<Long, MemberProfile> before = byId(expected);
-        Map<Long, MemberProfile> after = byId(context.legacy.read(mismatches));
+        Map<Long, MemberProfile> after = byId(authority.read(mismatches));
         return mismatches.stream()
                 .filter(id -> Objects.equals(before.get(id), after.get(id)))
                 .map(MigrationFinding::difference)

@@ -1,6 +1,5 @@
 package org.haarbiter.member.migration;
 
-import java.io.IOException;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.migration.core.MigrationException;
 import org.haarbiter.member.migration.core.MigrationPhase;
@@ -39,7 +38,7 @@ public final class MigrationContext implements AutoCloseable {
      *
      * @throws MigrationException if the shards have members of their own
      */
-    public static void createTables(ShardStore store) throws ShardException, IOException {
+    public static void createTables(ShardStore store) throws ShardException {
         MigrationMetadata metadata = store.migrationMetadata();
         try (MigrationShards shards = store.openMigrationShards()) {
             if (!metadata.hasTables() && !shards.memberIds(0, Long.MAX_VALUE, 1).isEmpty()) {

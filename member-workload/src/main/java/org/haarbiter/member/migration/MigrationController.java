@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
@@ -53,8 +54,10 @@ public final class MigrationController {
             blockers.add("Cannot reach " + e.getMessage());
         }
         Map<MigrationPhase, ScanProgress> scans = new EnumMap<>(MigrationPhase.class);
-        for (MigrationPhase phase : List.of(MigrationPhase.COPY, MigrationPhase.COMPARE)) {
-            if (phase.compareTo(state.phase()) <= 0) {
+        for (MigrationPhase phase : MigrationPhase.values()) {
+            if (phase.isReverse()
+                    ? phase == state.phase()
+                    : LegacyScanner.isRequired(phase) && phase.compareTo(state.phase()) <= 0) {
                 metadata.progress(phase).ifPresent(progress -> scans.put(phase, progress));
             }
         }
@@ -74,11 +77,7 @@ public final class MigrationController {
         if (state.paused()) {
             blockers.add("The migration is paused. Run 'member migrate resume'.");
         }
-        if (LegacyScanner.isRequired(state.phase())
-                && metadata.progress(state.phase()).filter(ScanProgress::done).isEmpty()) {
-            blockers.add("The phase " + state.phase()
-                    + " has not finished. If its command is no longer running, run 'member migrate resume'.");
-        }
+        unfinishedScan(state).ifPresent(blockers::add);
         // A shifted read may have reported a difference while the cut-over was already running.
         boolean cutOver = state.phase() == MigrationPhase.CUT_OVER;
         long open = needsDecisions(state) || cutOver ? metadata.countOpenFindings() : 0;
@@ -90,22 +89,34 @@ public final class MigrationController {
         return blockers;
     }
 
+    private Optional<String> unfinishedScan(MigrationState state) throws ShardException {
+        return LegacyScanner.isRequired(state.phase())
+                        && metadata.progress(state.phase())
+                                .filter(ScanProgress::done)
+                                .isEmpty()
+                ? Optional.of("The phase " + state.phase()
+                        + " has not finished. If its command is no longer running, run 'member migrate resume'.")
+                : Optional.empty();
+    }
+
     private static boolean needsDecisions(MigrationState state) {
-        return LegacyScanner.isRequired(state.phase()) || state.phase() == MigrationPhase.SHIFT_READS;
+        return (LegacyScanner.isRequired(state.phase()) && !state.phase().isReverse())
+                || state.phase() == MigrationPhase.SHIFT_READS;
     }
 
     /**
      * Takes one step forward, and runs the new phase's copy or comparison.
      *
      * @param percent the share of reads to shift; null for the default step
-     * @param complete whether the operator has confirmed the last step, which cannot be undone
+     * @param complete whether the operator has confirmed the last step, which ends the mirroring
      */
     public void next(String reason, @Nullable Integer percent, boolean complete)
             throws ShardException, InterruptedException {
         MigrationState state = metadata.state();
         if (complete && state.phase() == MigrationPhase.COMPLETE) {
-            // The previous command may have been killed before it had dropped the tables.
-            runPhase(state);
+            // The previous command may have been killed before it had dropped the tables, or a 'back' after it
+            // had restored them for the next epoch.
+            resume(reason);
             return;
         }
         MigrationState target = percent == null ? state.next() : state.shiftReads(percent);
@@ -113,12 +124,13 @@ public final class MigrationController {
             throw new MigrationException(
                     complete
                             ? "--complete needs the phase cut-over, got " + state.phase() + "."
-                            : "The next step stops updating the legacy database and cannot be undone. Add --complete to take it.");
+                            : "The next step stops updating the legacy database. Add --complete to take it.");
         }
         if (needsDecisions(state)) {
             new FindingResolver(context).closeObsolete();
         }
-        List<String> blockers = blockers(state);
+        // Abandoning a rollback needs nothing from the legacy database.
+        List<String> blockers = state.phase().isReverse() ? List.of() : blockers(state);
         if (!blockers.isEmpty()) {
             throw new MigrationException(String.join(" ", blockers));
         }
@@ -135,13 +147,25 @@ public final class MigrationController {
         runPhase(advance(state, target, reason));
     }
 
-    /** Takes one step back. Neither a pause nor findings prevent that. */
+    /** Takes one step back. Neither a pause nor findings prevent that, but an unfinished reverse scan does. */
     public void back(String reason) throws ShardException, InterruptedException {
         MigrationState state = metadata.state();
-        if (state.phase().isHold() || state.back().phase().isHold()) {
+        MigrationState target = state.back();
+        Optional<String> unfinished = state.phase().isReverse() ? unfinishedScan(state) : Optional.empty();
+        if (unfinished.isPresent()) {
+            throw new MigrationException(unfinished.get());
+        }
+        if (state.phase().isHold() || target.phase().isHold()) {
             passAuthority(state, MigrationState::back, reason);
+        } else if (target.phase().isReverse()) {
+            // Change nothing if the legacy database is gone or read-only.
+            context.legacy.fence(0);
+            metadata.resetProgress(target.phase());
+            if (!advance(state, target, reason).paused()) {
+                runPhase(target);
+            }
         } else {
-            Object unused = advance(state, state.back(), reason);
+            Object unused = advance(state, target, reason);
         }
     }
 
@@ -200,10 +224,13 @@ public final class MigrationController {
     }
 
     private void runPhase(MigrationState state) throws ShardException, InterruptedException {
+        if (state.phase() == MigrationPhase.REVERSE_COPY) {
+            context.shards.fenceDirectWrites(state.epoch());
+        }
         if (LegacyScanner.isRequired(state.phase())) {
             new LegacyScanner(context).run(state, listener);
         } else if (state.phase() == MigrationPhase.COMPLETE) {
-            context.shards.dropTables();
+            context.shards.dropTables(state.epoch());
         }
     }
 

@@ -95,18 +95,28 @@ public final class MigrationRouter implements MemberWriter, AutoCloseable {
                 throw new WritesHeldException("this instance cannot confirm the state of the migration");
             }
             MigrationState state = lease.state();
-            MemberWriter writer = state.phase() == MigrationPhase.COMPLETE ? direct : context.protocol.writer(state);
+            MemberWriter writer = context.protocol.writer(state);
             if (writer == null) {
                 awaitChange(state, deadline, "writes are held while the migration switches databases");
                 continue;
             }
             try {
-                T result = request.run(writer);
+                T result =
+                        state.phase() == MigrationPhase.COMPLETE ? runDirectly(request, writer) : request.run(writer);
                 logEntry.apply(result).ifPresent(entry -> mirror.onDecided(state, entry));
                 return result;
             } catch (StaleEpochException e) {
                 awaitChange(state, deadline, String.valueOf(e.getMessage()));
             }
+        }
+    }
+
+    /** After a rollback, direct writes stay fenced until the command that completes the migration again has finished. */
+    private <T> T runDirectly(Request<T> request, MemberWriter logged) throws ShardException {
+        try {
+            return request.run(direct);
+        } catch (StaleEpochException e) {
+            return request.run(logged);
         }
     }
 

@@ -5,7 +5,6 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.member.core.ShardException;
-import org.haarbiter.member.migration.core.MigrationPhase;
 import org.haarbiter.member.migration.core.MigrationState;
 import org.haarbiter.member.store.MigrationMetadata;
 import org.slf4j.Logger;
@@ -32,11 +31,10 @@ final class MigrationStateTracker implements AutoCloseable {
     record Lease(MigrationState state, boolean known, long renewedNanos, long epochNanos, long termNanos) {
         /** Whether the migration is at most one step beyond this state. */
         boolean isValid() {
-            return state.phase() == MigrationPhase.COMPLETE
-                    || (known && System.nanoTime() - renewedNanos < LEASE_NANOS);
+            return known && System.nanoTime() - renewedNanos < LEASE_NANOS;
         }
 
-        /** Before the migration begins, the legacy database must not depend on the shards. Its fence suffices. */
+        /** Before and after the migration, writes must not depend on the first shard. The fences suffice. */
         boolean allowsWrites() {
             return isValid() || (known && !state.phase().inProgress());
         }

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param openFindings the number of findings without a decision
  * @param findings the first of them
  * @param history the latest states, newest first
- * @param blockers why {@code next} would be rejected
+ * @param blockers why {@code next}, or {@code back} in a reverse phase, would be rejected
  */
 public record MigrationStatus(
         MigrationState state,
@@ -47,7 +47,7 @@ public record MigrationStatus(
         lines.add("phase:      " + describe(state) + ", epoch " + state.epoch());
         lines.add("authority:  " + (state.phase().legacyDecides() ? "the legacy database" : "the shards"));
         lines.add("change log: " + (pendingChanges == null ? "unreachable" : pendingChanges + " not yet mirrored"));
-        scans.forEach((phase, progress) -> lines.add(String.format("%-12s%s", phase + ":", progress.bar())));
+        scans.forEach((phase, progress) -> lines.add(String.format("%-11s %s", phase + ":", progress.bar())));
         lines.add("instances:  " + instances.size());
         instances.forEach(instance -> lines.add("  " + instance.name() + ", epoch " + instance.epoch()));
         lines.add("findings:   " + openFindings + (findings.size() < openFindings ? " (--limit lists more)" : ""));

@@ -31,15 +31,17 @@ import org.jspecify.annotations.Nullable;
 
 /** The transactions of the {@link Bindings} protocol, on the account's shard and on the member's shard. Thread-safe. */
 public final class BindingStore implements Bindings.Steps {
-    private static final String INSERT_RESULT =
-            "INSERT INTO {}.attempt (member_id, token, request, result, version) VALUES ";
+    private static final String RESULT_COLUMNS = "member_id, token, request, result, version";
 
     /**
      * Keeps an existing result, but restarts its retention. The token's reservation may be released next, and a request
      * in progress could bind without one if the result were purged then.
      */
-    private static final String INSERT_OR_KEEP_RESULT =
-            INSERT_RESULT + "(?, ?, ?, ?, ?) ON DUPLICATE KEY UPDATE at=NOW(3)";
+    private static final String OR_KEEP = " ON DUPLICATE KEY UPDATE at=NOW(3)";
+
+    /** Decides no request, so the cleanup may run it while a migration fences direct writes. */
+    private static final String VOID_TOKEN = "INSERT INTO {}.attempt (" + RESULT_COLUMNS + ") VALUES (?, ?, ?, '"
+            + Result.VOID.name() + "', 0)" + OR_KEEP;
 
     /** The value of {@code owner.settled} for a locked account; 0 means reserved and 1 confirmed. */
     static final int LOCKED = 2;
@@ -202,7 +204,7 @@ public final class BindingStore implements Bindings.Steps {
                         account.name(),
                         token);
         Statements statements = members.bumpVersion(binding, member)
-                .with(INSERT_RESULT + "(?, ?, ?, ?, LAST_INSERT_ID())", member, token, request, Result.BOUND.name());
+                .with(insertResult("LAST_INSERT_ID()"), member, token, request, Result.BOUND.name());
         return executor.write(shard, member, Step.NEXT, true, connection -> {
             Result rejection = Result.NO_MEMBER;
             try {
@@ -250,8 +252,8 @@ public final class BindingStore implements Bindings.Steps {
             Connection connection, Shard shard, long member, String token, String request, BindResponse proposed)
             throws SQLException {
         String result = proposed.result().name();
-        int unused =
-                update(connection, shard, INSERT_OR_KEEP_RESULT, member, token, request, result, proposed.version());
+        int unused = update(
+                connection, shard, insertResult("?") + OR_KEEP, member, token, request, result, proposed.version());
         BindResponse stored = queryList(
                         connection,
                         shard,
@@ -263,6 +265,10 @@ public final class BindingStore implements Bindings.Steps {
                         token)
                 .get(0);
         return members.decided(connection, shard, member, token, request, stored);
+    }
+
+    private String insertResult(String version) {
+        return members.insertDecision("attempt", RESULT_COLUMNS, "?, ?, ?, ?, " + version);
     }
 
     private static String bindRequest(Account account) {
@@ -279,7 +285,7 @@ public final class BindingStore implements Bindings.Steps {
             if (version != null && token != null) {
                 // Only the first statement can fail with a duplicate key, so a retry changes nothing.
                 Statements unbinding = new Statements()
-                        .with(INSERT_RESULT + "(?, ?, ?, ?, ?)", member, key, request, Result.FREE.name(), version + 1)
+                        .with(insertResult("?"), member, key, request, Result.FREE.name(), version + 1)
                         .with(
                                 "REPLACE INTO {}.pending_release (token, member_id, platform, account) VALUES (?, ?, ?, ?)",
                                 token,
@@ -287,7 +293,7 @@ public final class BindingStore implements Bindings.Steps {
                                 account.platform(),
                                 account.name())
                         .with("DELETE FROM {}.binding WHERE member_id=? AND platform=?", member, account.platform())
-                        .with(INSERT_OR_KEEP_RESULT, member, token, bindRequest(account), Result.VOID.name(), 0);
+                        .with(VOID_TOKEN, member, token, bindRequest(account));
                 Statements statements = members.bumpVersion(unbinding, member);
                 if (insert(connection, shard, statements.sql(), statements.values())) {
                     BindResponse free = new BindResponse(Result.FREE, version + 1);
@@ -333,15 +339,7 @@ public final class BindingStore implements Bindings.Steps {
             if (bound(connection, shard, member, account, token)) {
                 return TokenState.BOUND;
             }
-            int unused = update(
-                    connection,
-                    shard,
-                    INSERT_OR_KEEP_RESULT,
-                    member,
-                    token,
-                    bindRequest(account),
-                    Result.VOID.name(),
-                    0);
+            int unused = update(connection, shard, VOID_TOKEN, member, token, bindRequest(account));
             // The token may have bound the account concurrently.
             return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
         });

@@ -59,6 +59,16 @@ public final class MemberStore {
         return sinks;
     }
 
+    /**
+     * The statement that inserts the row by which a request is decided. Without a listener it also names the column
+     * {@code direct}, so that {@link MigrationShards#fenceDirectWrites} can stop it without a check in every request.
+     */
+    String insertDecision(String table, String columns, String values) {
+        return listener == null
+                ? "INSERT INTO {}." + table + " (direct, " + columns + ") VALUES (TRUE, " + values + ")"
+                : "INSERT INTO {}." + table + " (" + columns + ") VALUES (" + values + ")";
+    }
+
     /** Passes a response to the listener, and returns it. Must precede the commit of the deciding transaction. */
     BindResponse decided(
             Connection connection, Shard shard, long member, String token, String request, BindResponse response)
@@ -75,7 +85,7 @@ public final class MemberStore {
         Statements statements = addToOutbox(
                 new Statements()
                         .with(BEGIN)
-                        .with("INSERT INTO {}.member (member_id, version, token) VALUES (?, 1, ?)", member, token),
+                        .with(insertDecision("member", "member_id, version, token", "?, 1, ?"), member, token),
                 member,
                 "1");
         return executor.write(shard, member, Step.FIRST, true, connection -> {
@@ -93,7 +103,7 @@ public final class MemberStore {
 
     /**
      * Raises a member's version above one that a derived store has but the shard has lost, because the store rejects
-     * older versions.
+     * older versions. It is a direct write; see {@link #insertDecision}.
      */
     public void advanceVersionPast(long member, long version) throws ShardException {
         Shard shard = shards.ofMember(member);
@@ -106,7 +116,10 @@ public final class MemberStore {
                             shard,
                             bumpVersion(
                                     new Statements()
-                                            .with("UPDATE {}.member SET version=? WHERE member_id=?", version, member),
+                                            .with(
+                                                    "UPDATE {}.member SET direct=TRUE, version=? WHERE member_id=?",
+                                                    version,
+                                                    member),
                                     member));
         });
     }

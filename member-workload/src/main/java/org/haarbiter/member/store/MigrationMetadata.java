@@ -3,7 +3,6 @@ package org.haarbiter.member.store;
 import static org.haarbiter.member.store.ShardSql.placeholders;
 import static org.haarbiter.member.store.ShardSql.update;
 
-import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,7 +45,7 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
     }
 
     /** Creates the tables if they are missing. */
-    public void createTables() throws ShardException, IOException {
+    public void createTables() throws ShardException {
         execute(MigrationShards.script("migration-metadata.sql"));
     }
 

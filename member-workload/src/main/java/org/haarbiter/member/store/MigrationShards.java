@@ -8,6 +8,7 @@ import static org.haarbiter.member.store.ShardSql.update;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.ResultSet;
@@ -50,16 +51,25 @@ import org.slf4j.LoggerFactory;
  * writes lock it exclusively, so they can compare versions and then write in bulk. Thread-safe.
  */
 public final class MigrationShards implements MigrationDatabase.Sharded, AutoCloseable {
-    /** A shard has this table from {@code member schema} until the migration completes. */
+    /** A shard has this table from {@code member schema} until the migration completes, and again after a rollback. */
     static final String FENCE_TABLE = "migration_fence";
 
     private static final Logger LOG = LoggerFactory.getLogger(MigrationShards.class);
     private static final int ER_NO_SUCH_TABLE = 1146;
+    private static final String SELECT_FENCE = "SELECT epoch FROM {}.migration_fence";
+    private static final String RAISE_FENCE = "UPDATE {}.migration_fence SET epoch=GREATEST(epoch, ?)";
     private static final int THREADS = 4;
     private static final int BATCH_SIZE = 500;
 
+    /** Added to each shard's share of a page. Otherwise chance would make the pages of a large fleet tiny. */
+    private static final int PAGE_MARGIN = 20;
+
     private interface ShardTask<T> {
         List<T> run(Shard shard) throws ShardException;
+    }
+
+    private interface SchemaChange {
+        void run(Connection connection, Shard shard) throws SQLException;
     }
 
     private interface BatchWriter<T> {
@@ -80,24 +90,80 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     }
 
     /** Creates the migration's tables in every shard, if they are missing. */
-    public void createTables() throws ShardException, IOException {
+    public void createTables() throws ShardException {
         executeEverywhere(script("migration-shard.sql"));
     }
 
-    /** Drops those tables. Every later write of the migration fails. */
-    public void dropTables() throws ShardException {
-        executeEverywhere("DROP TABLE IF EXISTS {}.migration_fence, {}.migration_log, {}.migration_claim");
+    /** Allows direct writes and drops those tables, unless a later epoch has reopened them. Logged writes then fail. */
+    public void dropTables(long epoch) throws ShardException {
+        changeSchemas((connection, shard) -> {
+            Long fence = readFence(connection, shard, new Statements().with(SELECT_FENCE));
+            if (fence != null && fence > epoch) {
+                throw new StaleEpochException("shard " + shard, epoch);
+            }
+            renameColumn(connection, shard, "fenced", "direct");
+            int unused = update(
+                    connection, shard, "DROP TABLE IF EXISTS {}.migration_fence, {}.migration_log, {}.migration_claim");
+        });
     }
 
-    static String script(String name) throws IOException {
+    @Override
+    public void reopen(long epoch) throws ShardException {
+        changeSchemas(
+                (connection, shard) -> update(connection, shard, script("migration-shard.sql") + RAISE_FENCE, epoch));
+    }
+
+    /**
+     * Renames the column that only direct writes name; see {@link MemberStore#insertDecision}. That changes only metadata,
+     * and waits for the transactions that have used the table. It also stops instances that know of no migration.
+     */
+    @Override
+    public void fenceDirectWrites(long epoch) throws ShardException {
+        changeSchemas((connection, shard) -> {
+            checkFence(connection, shard, epoch, new Statements().with(SELECT_FENCE));
+            renameColumn(connection, shard, "direct", "fenced");
+        });
+    }
+
+    private static void renameColumn(Connection connection, Shard shard, String from, String to) throws SQLException {
+        for (String table : List.of("member", "attempt")) {
+            String find = "SHOW COLUMNS FROM {}." + table + " LIKE '" + from + "'";
+            if (!queryList(connection, shard, row -> row.getString(1), find).isEmpty()) {
+                int unused =
+                        update(connection, shard, "ALTER TABLE {}." + table + " RENAME COLUMN " + from + " TO " + to);
+            }
+        }
+    }
+
+    /** DDL ends a transaction, so a named lock keeps a frozen command from acting on a fence that it read earlier. */
+    private void changeSchemas(SchemaChange change) throws ShardException {
+        Object unused = inParallel(
+                shards.shards(),
+                shard -> executor.autoCommit(shard, connection -> {
+                    if (!Objects.equals(queryLong(connection, shard, "SELECT GET_LOCK('{}', 1)"), 1L)) {
+                        throw new SQLException(
+                                "another command is changing shard " + shard, "HY000", ShardSql.ER_LOCK_WAIT_TIMEOUT);
+                    }
+                    try {
+                        change.run(connection, shard);
+                        return List.of();
+                    } finally {
+                        int unusedCount = update(connection, shard, "DO RELEASE_LOCK('{}')");
+                    }
+                }));
+    }
+
+    static String script(String name) {
         try (InputStream in = Objects.requireNonNull(MigrationShards.class.getResourceAsStream(name))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8).strip();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 
     @Override
     public void fence(long epoch) throws ShardException {
-        executeEverywhere("UPDATE {}.migration_fence SET epoch=GREATEST(epoch, ?)", epoch);
+        executeEverywhere(RAISE_FENCE, epoch);
     }
 
     private void executeEverywhere(String sql, Object... values) throws ShardException {
@@ -118,7 +184,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
                         .with(
                                 "REPLACE INTO {}.migration_log VALUES (?, ?, ?, ?, ?)",
                                 columns(request).toArray())
-                        .with("SELECT epoch FROM {}.migration_fence LOCK IN SHARE MODE")));
+                        .with(SELECT_FENCE + " LOCK IN SHARE MODE")));
         return new ShardWriter(
                 logged,
                 new Bindings(
@@ -128,17 +194,22 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     private static void checkFence(Connection connection, Shard shard, long epoch, Statements query)
             throws SQLException {
+        Long fence = readFence(connection, shard, query);
+        if (fence == null || fence > epoch) {
+            throw new StaleEpochException("shard " + shard, epoch);
+        }
+    }
+
+    /** Returns null if the tables have been dropped. */
+    private static @Nullable Long readFence(Connection connection, Shard shard, Statements query) throws SQLException {
         try {
-            Long fence = queryLong(connection, shard, query.sql(), query.values());
-            if (fence != null && fence <= epoch) {
-                return;
-            }
+            return queryLong(connection, shard, query.sql(), query.values());
         } catch (SQLException e) {
             if (e.getErrorCode() != ER_NO_SUCH_TABLE) {
                 throw e;
             }
+            return null;
         }
-        throw new StaleEpochException("shard " + shard, epoch);
     }
 
     private static List<Object> columns(LoggedRequest request) {
@@ -163,7 +234,49 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
         return inParallel(byShard.keySet(), shard -> members.getAll(shard, byShard.getOrDefault(shard, List.of())));
     }
 
-    /** The member IDs above {@code after} and up to {@code last}; at most the lowest {@code limit} of each shard. */
+    /** The ID, at most {@code last}, up to which the shards have about {@code size} members above {@code after}. */
+    public long pageEnd(long after, long last, int size) throws ShardException {
+        String sql =
+                "SELECT member_id FROM {}.member WHERE member_id > ? AND member_id <= ? ORDER BY member_id LIMIT ?, 1";
+        int share = size / shards.shards().size() + PAGE_MARGIN;
+        return inParallel(
+                        shards.shards(), shard -> executor.query(shard, row -> row.getLong(1), sql, after, last, share))
+                .stream()
+                .reduce(last, Math::min);
+    }
+
+    @Override
+    public void logAgain(long epoch, long after, long last, List<Long> ids) throws ShardException {
+        Statements lock = new Statements().with(BEGIN).with(SELECT_FENCE + " LOCK IN SHARE MODE");
+        Map<Shard, List<Long>> byShard = ids.stream().collect(Collectors.groupingBy(shards::ofMember));
+        Object unused = inParallel(
+                shards.shards(),
+                shard -> executor.execute(shard, connection -> {
+                    checkFence(connection, shard, epoch, lock);
+                    Statements statements = new Statements()
+                            .with(
+                                    "INSERT IGNORE INTO {}.migration_log SELECT member_id, token, request, result, version FROM {}.attempt"
+                                            + " WHERE member_id > ? AND member_id <= ?",
+                                    after,
+                                    last);
+                    List<Long> ofShard = byShard.get(shard);
+                    if (ofShard != null) {
+                        addRows(
+                                statements,
+                                "INSERT IGNORE INTO {}.migration_log VALUES %s",
+                                queryList(
+                                        connection,
+                                        shard,
+                                        row -> columns(LoggedRequest.creation(row.getLong(1), row.getString(2))),
+                                        "SELECT member_id, token FROM {}.member WHERE member_id IN ("
+                                                + placeholders("?", ofShard.size()) + ")",
+                                        ofShard.toArray()));
+                    }
+                    return List.of(update(connection, shard, statements));
+                }));
+    }
+
+    @Override
     public List<Long> memberIds(long after, long last, int limit) throws ShardException {
         String sql =
                 "SELECT member_id FROM {}.member WHERE member_id > ? AND member_id <= ? ORDER BY member_id LIMIT ?";
@@ -356,7 +469,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     private <T> void writeBatches(
             MigrationState state, List<T> items, Function<T, Shard> shardOf, BatchWriter<T> writer)
             throws ShardException {
-        Statements lock = new Statements().with(BEGIN).with("SELECT epoch FROM {}.migration_fence FOR UPDATE");
+        Statements lock = new Statements().with(BEGIN).with(SELECT_FENCE + " FOR UPDATE");
         Map<Shard, List<T>> byShard = items.stream().collect(Collectors.groupingBy(shardOf));
         Object unused = inParallel(byShard.keySet(), shard -> {
             List<T> ofShard = byShard.getOrDefault(shard, List.of());

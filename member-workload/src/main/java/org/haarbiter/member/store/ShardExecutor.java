@@ -23,6 +23,7 @@ import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.dns.DnsResolver;
+import org.haarbiter.member.migration.core.StaleEpochException;
 import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.store.GroupPool.Step;
@@ -171,7 +172,19 @@ final class ShardExecutor implements AutoCloseable {
                             connection, shard, settings.shards().describeBuckets(shard), settings.migration() != null);
                     verifiedShards.add(shard);
                 }
-                return work.run(connection);
+                try {
+                    return work.run(connection);
+                } catch (SQLException e) {
+                    if (e.getErrorCode() == ShardSql.ER_BAD_FIELD) {
+                        // See MigrationShards.fenceDirectWrites. Without a migration section, the retry rejects the
+                        // shard.
+                        verifiedShards.remove(shard);
+                        if (settings.migration() != null) {
+                            throw new StaleEpochException("shard " + shard, e);
+                        }
+                    }
+                    throw e;
+                }
             });
         } catch (SettingsException e) {
             group(shard.group()).onResponse();

@@ -15,10 +15,12 @@ import org.jspecify.annotations.Nullable;
 /** JDBC helpers for the statements of one shard. In a statement, <code>{}</code> stands for the shard's schema. */
 final class ShardSql {
     static final int ER_DUP_ENTRY = 1062;
+    static final int ER_BAD_FIELD = 1054;
+    static final int ER_LOCK_WAIT_TIMEOUT = 1205;
     static final String BEGIN = "START TRANSACTION";
 
     /** ER_LOCK_WAIT_TIMEOUT, ER_LOCK_DEADLOCK and ER_LOCK_NOWAIT. */
-    static final Set<Integer> LOCK_ERRORS = Set.of(1205, 1213, 3572);
+    static final Set<Integer> LOCK_ERRORS = Set.of(ER_LOCK_WAIT_TIMEOUT, 1213, 3572);
 
     /** Statements sent in one round trip. The first failure ends the batch. */
     static final class Statements {

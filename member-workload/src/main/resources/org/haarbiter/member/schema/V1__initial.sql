@@ -1,9 +1,11 @@
 -- Version 1 of a shard's schema. Every statement is idempotent, and every table declares its collation, because
 -- the database may have been created with another one. The member table's comment records the shard's buckets.
+-- direct: the row was inserted outside a migration. A rollback renames this column to fence such writers.
 CREATE TABLE IF NOT EXISTS {schema}.member (
   member_id BIGINT NOT NULL PRIMARY KEY,
   version BIGINT NOT NULL,
   token VARCHAR(100) NOT NULL,
+  direct BOOLEAN NOT NULL DEFAULT FALSE,
   updated_at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3),
   KEY (updated_at)) COLLATE utf8mb4_bin COMMENT '{buckets}';
 -- Transactional outbox: changed members that have not yet been delivered to a sink (the stream or a derived store).
@@ -33,6 +35,7 @@ CREATE TABLE IF NOT EXISTS {schema}.attempt (
   request VARCHAR(130) NOT NULL,
   result VARCHAR(20) NOT NULL,
   version BIGINT NOT NULL,
+  direct BOOLEAN NOT NULL DEFAULT FALSE,
   at TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3),
   PRIMARY KEY (member_id, token),
   KEY (at)) COLLATE utf8mb4_bin;

@@ -468,13 +468,102 @@ class MemberMigrationStepsIT {
             killed.createTables();
         }
         migrate("next --complete");
-        assertRejected("back");
 
         write("DELETE /members/42/accounts/wechat/wx41", 200);
         write("PUT /members/60/accounts/wechat/wx41", 200);
         assertRetriesAreStable();
         Files.writeString(plainConfig, Files.readString(plainConfig).replaceAll("(?s)site:.*groups:", "groups:"));
         assertThat(run(plainConfig, "audit")).isZero();
+    }
+
+    @Test
+    @Order(10)
+    void completedMigrationRollsBack() throws Exception {
+        assertPhase(MigrationPhase.COMPLETE);
+        MigrationState complete = shards.migrationMetadata().state();
+        String created = new ObjectMapper()
+                .readTree(write("POST /members", 200))
+                .path("member")
+                .asText();
+        write("DELETE /members/61/accounts/wechat/wx61", 200);
+        write("PUT /members/62/accounts/wechat/wx63", 409);
+        write("DELETE /members/63/accounts/wechat/wx63", 200);
+        write("PUT /members/" + created + "/accounts/wechat/wx63", 200);
+        write("PUT /members/6000/accounts/mail/early", 404);
+        try (ShardStore plain = new ShardStore(MemberSettings.read(plainConfig), 60_000)) {
+            // More than a page, in both shards.
+            for (long id = 6_000; id < 6_080; id++) {
+                assertThat(plain.members().create(id, "plain")).isOne();
+            }
+            // As after a day, only its version shows that this member has changed.
+            shards.executeUnchecked(
+                    settings.shards().ofMember(64), "UPDATE {}.member SET version=7 WHERE member_id=64");
+            legacy.server().execute("UPDATE login SET login_name = 'foreign' WHERE login_name = 'wx65'");
+            try (MigrationShards killed = shards.openMigrationShards()) {
+                // As if a 'back' had been killed before it fenced direct writes.
+                killed.reopen(complete.epoch() + 1);
+                assertThat(shards.migrationMetadata().append(complete.back(), "test"))
+                        .isTrue();
+                assertThatThrownBy(() -> killed.dropTables(complete.epoch())).isInstanceOf(StaleEpochException.class);
+            }
+            assertRejected("back");
+            assertThat(plain.members().create(6_080, "plain")).isOne();
+            Path smallPages = Files.writeString(
+                    config.resolveSibling("small-pages.yaml"),
+                    Files.readString(config).replace("copy-rate: 5000", "copy-rate: 30"));
+
+            assertThat(run(smallPages, "migrate resume --reason test")).isZero();
+
+            assertThatThrownBy(() -> plain.members().create(6_081, "plain"))
+                    .hasMessageContaining("'migration' section");
+        }
+        MemberWriter unaware = directWriter();
+        assertThatThrownBy(() -> unaware.create(6_081, "late")).isInstanceOf(StaleEpochException.class);
+        assertThatThrownBy(() -> unaware.bind(66, new Account("mail", "unaware"), "late"))
+                .isInstanceOf(StaleEpochException.class);
+        assertThatThrownBy(() -> unaware.bind(66, new Account("wechat", "wx67"), "held"))
+                .isInstanceOf(StaleEpochException.class);
+        assertThatThrownBy(() -> unaware.unbind(66, new Account("wechat", "wx66"), "free"))
+                .isInstanceOf(StaleEpochException.class);
+        assertThatThrownBy(() -> shards.members().advanceVersionPast(66, 9)).isInstanceOf(StaleEpochException.class);
+        write("PUT /members/6080/accounts/wechat/wx61", 200);
+        assertThat(run(config, "migrate back --reason test"))
+                .as("member 65 differs")
+                .isEqualTo(REJECTED);
+        assertPhase(MigrationPhase.REVERSE_COMPARE);
+        assertRejected("back");
+        legacy.server().execute("UPDATE login SET login_name = 'wx65' WHERE login_name = 'foreign'");
+
+        migrate("resume", "back", "back", "back");
+
+        assertPhase(MigrationPhase.COMPARE);
+        assertThat(get("/members/6079").headers().firstValue("Source")).contains("legacy");
+        assertThat(get("/accounts/wechat/wx63").body()).contains(created);
+        assertThat(get("/accounts/wechat/wx61").body()).contains("\"6080\"");
+        assertThat(get("/members/64").body())
+                .isEqualTo(MemberDocument.of(shards.members().get(64)).body());
+        assertRetriesAreStable();
+    }
+
+    @Test
+    @Order(11)
+    void completingAgainAllowsDirectWrites() throws Exception {
+        assertPhase(MigrationPhase.COMPARE);
+        migrate("next --percent 100", "next");
+        // As if the command had been killed before it lifted the fence.
+        MigrationState complete = shards.migrationMetadata().state().next();
+        assertThat(shards.migrationMetadata().append(complete, "test")).isTrue();
+        Polling.await("the service is in the phase complete", TIMEOUT)
+                .until(() -> shards.migrationMetadata().instances().stream()
+                        .anyMatch(instance -> instance.epoch() == complete.epoch()));
+        write("PUT /members/6079/accounts/mail/logged", 200);
+
+        migrate("back", "next --complete");
+
+        try (ShardStore plain = new ShardStore(MemberSettings.read(plainConfig), 60_000)) {
+            assertThat(plain.members().create(6_082, "plain")).isOne();
+        }
+        write("PUT /members/6082/accounts/mail/again", 200);
     }
 
     private void assertPhase(MigrationPhase phase) throws ShardException {

@@ -39,5 +39,17 @@ public interface MigrationDatabase {
     interface Sharded extends MigrationDatabase {
         /** Merges claims with those of the same term, and updates their accounts' owners. */
         void storeClaims(MigrationState state, List<AccountClaim> claims) throws ShardException;
+
+        /** Restores the change log of a completed migration, with the fence at this epoch. */
+        void reopen(long epoch) throws ShardException;
+
+        /** Once this returns, no request can be decided without the change log, until the migration completes again. */
+        void fenceDirectWrites(long epoch) throws ShardException;
+
+        /** The member IDs above {@code after} and up to {@code last}; at most the lowest {@code limit} of each shard. */
+        List<Long> memberIds(long after, long last, int limit) throws ShardException;
+
+        /** Adds the stored results in this range of member IDs, and the creations of these members, to the change log. */
+        void logAgain(long epoch, long after, long last, List<Long> members) throws ShardException;
     }
 }

@@ -20,6 +20,10 @@ public enum MigrationPhase {
     HOLD_SHARDS,
     /** The shards decide, and writes are mirrored to the legacy database. */
     CUT_OVER,
+    /** The second step back from {@link #COMPLETE}: all members are compared, with the shards as the authority. */
+    REVERSE_COMPARE,
+    /** The first step back from {@link #COMPLETE}: writes are mirrored again, and those since then are copied. */
+    REVERSE_COPY,
     /** The migration has ended. Only the shards are used. */
     COMPLETE;
 
@@ -31,6 +35,11 @@ public enum MigrationPhase {
     /** Whether writes wait. */
     public boolean isHold() {
         return this == HOLD_LEGACY || this == HOLD_SHARDS;
+    }
+
+    /** Whether the legacy database is catching up after the migration was complete. */
+    public boolean isReverse() {
+        return this == REVERSE_COPY || this == REVERSE_COMPARE;
     }
 
     /** Whether the migration is in progress, so that writes are mirrored. */

@@ -41,7 +41,8 @@ public final class MigrationProtocol {
         return state.phase().isHold() ? null : authority(state).writer(state.epoch());
     }
 
-    private MigrationDatabase authority(MigrationState state) {
+    /** The database that decides requests in this state. */
+    public MigrationDatabase authority(MigrationState state) {
         return state.phase().legacyDecides() ? legacy : shards;
     }
 
@@ -90,6 +91,27 @@ public final class MigrationProtocol {
         Object unused = storeInShards(state, members, List.of());
     }
 
+    /**
+     * Mirrors what the shards have decided without the change log, for the member IDs above {@code after} and up to
+     * {@code last}. Direct writes must have been fenced. Changes that the legacy database rejects stay in the log.
+     *
+     * @param known the legacy database's members in that range
+     * @return the number of the shards' members in the range
+     */
+    public int copyBack(MigrationState state, long after, long last, List<MemberProfile> known) throws ShardException {
+        Map<Long, Long> versions = new TreeMap<>();
+        known.forEach(member -> versions.put(member.id(), member.version()));
+        List<MemberProfile> members = shards.read(shards.memberIds(after, last, Integer.MAX_VALUE));
+        List<Long> newer = members.stream()
+                .filter(member -> member.version() > versions.getOrDefault(member.id(), 0L))
+                .map(MemberProfile::id)
+                .toList();
+        shards.logAgain(state.epoch(), after, last, newer);
+        // An account's former member may be in a later range. The authority does not pass until the log is empty.
+        boolean unused = drain(state);
+        return members.size();
+    }
+
     private List<LoggedRequest> storeInShards(
             MigrationState state, List<MemberProfile> members, List<LoggedRequest> requests) throws ShardException {
         Map<Long, Set<Account>> affected = new TreeMap<>();
@@ -133,6 +155,9 @@ public final class MigrationProtocol {
         }
         if (passesAuthority) {
             drainCompletely(from);
+        }
+        if (from.phase() == MigrationPhase.COMPLETE && to.phase().inProgress()) {
+            shards.reopen(to.epoch());
         }
         if (!states.append(to, reason)) {
             throw new MigrationException("The state has changed meanwhile. Check 'member migrate status'.");

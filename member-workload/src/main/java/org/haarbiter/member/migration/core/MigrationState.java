@@ -25,12 +25,12 @@ public record MigrationState(long epoch, long term, MigrationPhase phase, int re
                         : shiftReads(readPercent < 10 ? 10 : readPercent < 50 ? 50 : 100);
             case HOLD_LEGACY -> to(MigrationPhase.HOLD_SHARDS, 100);
             case HOLD_SHARDS -> to(MigrationPhase.CUT_OVER, 100);
-            case CUT_OVER -> to(MigrationPhase.COMPLETE, 100);
+            case CUT_OVER, REVERSE_COMPARE, REVERSE_COPY -> to(MigrationPhase.COMPLETE, 100);
             case COMPLETE -> throw new MigrationException("The migration is already complete.");
         };
     }
 
-    /** The state after one step back. Throws {@link MigrationException} unless the migration is in progress. */
+    /** The state after one step back. Throws {@link MigrationException} if the migration has not begun. */
     public MigrationState back() {
         return switch (phase) {
             case LEGACY -> throw new MigrationException("The migration has not begun, so there is nothing to undo.");
@@ -41,9 +41,9 @@ public record MigrationState(long epoch, long term, MigrationPhase phase, int re
             case HOLD_LEGACY -> to(MigrationPhase.SHIFT_READS, 100);
             case HOLD_SHARDS -> to(MigrationPhase.HOLD_LEGACY, 100);
             case CUT_OVER -> to(MigrationPhase.HOLD_SHARDS, 100);
-            case COMPLETE ->
-                throw new MigrationException(
-                        "The migration is complete and cannot be rolled back: the legacy database is out of date.");
+            case REVERSE_COMPARE -> to(MigrationPhase.CUT_OVER, 100);
+            case REVERSE_COPY -> to(MigrationPhase.REVERSE_COMPARE, 100);
+            case COMPLETE -> to(MigrationPhase.REVERSE_COPY, 100);
         };
     }
 

@@ -8,4 +8,9 @@ public final class StaleEpochException extends RuntimeException {
     public StaleEpochException(String database, long epoch) {
         super(database + " no longer accepts writes of migration epoch " + epoch);
     }
+
+    /** Creates the exception for a write that bypasses the change log, and so has no epoch. */
+    public StaleEpochException(String database, Exception cause) {
+        super(database + " rejects writes that bypass the migration's change log", cause);
+    }
 }

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
@@ -51,7 +52,11 @@ final class MigrationModel {
         /** Members are mirrored, but the results of requests are not. */
         NO_RESULTS,
         /** The cleanup of an abandoned reservation also settles the mirrored owner that has replaced it. */
-        CLEANUP_OF_ANY_OWNER
+        CLEANUP_OF_ANY_OWNER,
+        /** All instances are trusted to notice that a completed migration is rolled back. */
+        NO_DIRECT_FENCE,
+        /** The reverse copy takes the newer members, but not the stored results. */
+        NO_REVERSE_RESULTS
     }
 
     private static final Account ACCOUNT = new Account("wechat", "anna");
@@ -64,19 +69,23 @@ final class MigrationModel {
     /** The prefix of a member as the last committed request left it, in either database. */
     private static final String DECIDED = "decided";
 
+    /** The epoch of a request that knows of no migration in progress. It is neither logged nor checked against epochs. */
+    private static final long DIRECT = -1;
+
     final InterleavingSearch search = new InterleavingSearch(MigrationModel::findViolation);
     private final Variant variant;
     private final Database legacy = new Database(LEGACY);
-    private final MigrationProtocol protocol = new MigrationProtocol(legacy, new Database(SHARDS), this::append);
+    private final Database shards = new Database(SHARDS);
+    private final MigrationProtocol protocol = new MigrationProtocol(legacy, shards, this::append);
 
     MigrationModel(Variant variant) {
         this.variant = variant;
     }
 
-    /** The world at the start of a phase up to the cut-over; at 100 % for shifted reads. Member 1 may have the account. */
+    /** The world at the start of a phase that {@code next} reaches; at 100 % for shifted reads. Member 1 may have the account. */
     static Map<String, Object> world(MigrationPhase phase, boolean bound) {
         MigrationState state = MigrationState.INITIAL;
-        while (state.phase() != phase || state.next().phase() == phase) {
+        while (state.phase() != phase || (phase == MigrationPhase.SHIFT_READS && state.readPercent() < 100)) {
             state = state.next();
         }
         Map<String, Object> world = new HashMap<>(Map.of(STATE, state));
@@ -154,8 +163,17 @@ final class MigrationModel {
 
     /** An instance decides a request. Its key names the request, so a second such task is a retry. */
     Task request(boolean bind, long member) {
+        return request(bind, member, () -> protocol.writer(readState()));
+    }
+
+    /** The same on an instance that has no migration section, or last saw the phase complete. */
+    Task directRequest(boolean bind, long member) {
+        return request(bind, member, () -> shards.writer(DIRECT));
+    }
+
+    private Task request(boolean bind, long member, Supplier<@Nullable MemberWriter> source) {
         return () -> {
-            MemberWriter writer = protocol.writer(readState());
+            MemberWriter writer = source.get();
             if (writer != null) {
                 Object unused = bind
                         ? writer.bind(member, ACCOUNT, "bind" + member)
@@ -178,7 +196,7 @@ final class MigrationModel {
     /** An instance's periodic cleanup, which knows nothing of the migration, finds a reservation and settles it. */
     Task cleanUp() {
         return () -> {
-            ShardSteps steps = new ShardSteps(new Database(SHARDS), 0);
+            ShardSteps steps = new ShardSteps(0);
             Owner listed = steps.owner(ACCOUNT);
             if (listed == null || listed.settled()) {
                 return;
@@ -197,6 +215,16 @@ final class MigrationModel {
             MigrationState state = readState();
             if (state.phase() == MigrationPhase.COPY) {
                 protocol.copy(state, legacy.read(List.of(member)));
+            }
+        };
+    }
+
+    Task copyBack() {
+        return () -> {
+            MigrationState state = readState();
+            shards.fenceDirectWrites(state.epoch());
+            for (long id : MEMBERS) {
+                int unused = protocol.copyBack(state, id - 1, id, legacy.read(List.of(id)));
             }
         };
     }
@@ -230,15 +258,60 @@ final class MigrationModel {
             }
         }
 
+        @Override
+        public void reopen(long epoch) {
+            fence(epoch);
+        }
+
+        @Override
+        public void fenceDirectWrites(long epoch) {
+            for (long id : MEMBERS) {
+                write("fence direct writes of " + id, world -> world.put("direct-fence" + id, true));
+            }
+        }
+
+        @Override
+        public List<Long> memberIds(long after, long last, int limit) {
+            return MEMBERS.stream().filter(id -> id > after && id <= last).toList();
+        }
+
+        /** The range has one member. */
+        @Override
+        public void logAgain(long epoch, long after, long id, List<Long> members) {
+            write("log again for " + id, world -> {
+                checkFence(world, id, epoch, false);
+                for (String key : List.of("bind" + id, "unbind" + id)) {
+                    if (variant != Variant.NO_REVERSE_RESULTS
+                            && world.get(name + "-result-" + key) instanceof BindResponse response) {
+                        log(world, id, key, response);
+                    }
+                }
+                if (members.contains(id)) {
+                    LoggedRequest creation = LoggedRequest.creation(id, String.valueOf(id));
+                    world.put(name + "-log-" + creation.key(), creation);
+                }
+            });
+        }
+
+        private void log(Map<String, Object> world, long id, String key, BindResponse response) {
+            world.put(
+                    name + "-log-" + key,
+                    new LoggedRequest(id, key, (key.startsWith("bind") ? "bind " : "unbind ") + ACCOUNT, response));
+        }
+
         private void checkFence(Map<String, Object> world, long shard, long epoch, boolean request) {
             boolean skipped = switch (variant) {
                 case HOLD_PER_BUCKET -> request && shard == 2;
                 case NO_LEGACY_FENCE -> request && name.equals(LEGACY);
                 case NO_SHARD_FENCE -> request && name.equals(SHARDS);
                 case UNFENCED_MIRROR -> !request;
+                case NO_DIRECT_FENCE -> epoch == DIRECT;
                 default -> false;
             };
-            if (!skipped && get(world, name + "-fence" + (name.equals(LEGACY) ? 0 : shard), 0L) > epoch) {
+            boolean fenced = epoch == DIRECT
+                    ? world.containsKey("direct-fence" + shard)
+                    : get(world, name + "-fence" + (name.equals(LEGACY) ? 0 : shard), 0L) > epoch;
+            if (fenced && !skipped) {
                 throw new StaleEpochException(name, epoch);
             }
         }
@@ -339,10 +412,8 @@ final class MigrationModel {
                     }
                 }
                 world.put(name + "-result-" + key, response);
-                if (variant != Variant.NO_TRANSACTIONAL_LOG) {
-                    world.put(
-                            name + "-log-" + key,
-                            new LoggedRequest(id, key, (bind ? "bind " : "unbind ") + ACCOUNT, response));
+                if (variant != Variant.NO_TRANSACTIONAL_LOG && epoch != DIRECT) {
+                    log(world, id, key, response);
                 }
             }
             Object first = world.putIfAbsent("response-" + key, response);
@@ -354,7 +425,7 @@ final class MigrationModel {
 
         @Override
         public MemberWriter writer(long epoch) {
-            Bindings bindings = new Bindings(new ShardSteps(this, epoch), (account, e) -> {});
+            Bindings bindings = new Bindings(new ShardSteps(epoch), (account, e) -> {});
             return new MemberWriter() {
                 @Override
                 public long create(long member, String token) {
@@ -387,11 +458,9 @@ final class MigrationModel {
 
     /** As in the shards, only the steps in the member's shard are fenced. */
     private final class ShardSteps implements Bindings.Steps {
-        private final Database shards;
         private final long epoch;
 
-        ShardSteps(Database shards, long epoch) {
-            this.shards = shards;
+        ShardSteps(long epoch) {
             this.epoch = epoch;
         }
 

@@ -26,7 +26,9 @@ class MigrationProtocolTest {
         /** An instance releases the hold while the command, which it takes for dead, continues. */
         ABANDONED_HOLD,
         /** A rollback fences a request, whose reservation is cleaned up while another member binds the account. */
-        FENCED_RESERVATION
+        FENCED_RESERVATION,
+        /** A completed migration is rolled back, while an instance that never learns of it frees the account. */
+        ROLLBACK_AFTER_COMPLETION
     }
 
     private static Outcome search(Scenario scenario, MigrationModel model) {
@@ -73,6 +75,13 @@ class MigrationProtocolTest {
                                 List.of(back, back, back, next, next, next),
                                 List.of(bind1, bind2),
                                 List.of(model.cleanUp())));
+            case ROLLBACK_AFTER_COMPLETION ->
+                model.search.run(
+                        MigrationModel.world(MigrationPhase.COMPLETE, true),
+                        List.of(
+                                List.of(back, model.copyBack(), back, back, back, back, back),
+                                List.of(model.directRequest(false, 1)),
+                                List.of(model.directRequest(true, 2), bind2)));
         };
     }
 
@@ -86,9 +95,11 @@ class MigrationProtocolTest {
         assertThat(outcome.counterexample())
                 .as("after %d states", outcome.states())
                 .isEmpty();
-        assertThat(model.search.reached(world -> MigrationModel.state(world).phase() == MigrationPhase.CUT_OVER
-                        && MigrationModel.hasAccount(world, 2)))
-                .as("a run in which the cut-over and the binding succeed")
+        MigrationPhase goal =
+                scenario == Scenario.ROLLBACK_AFTER_COMPLETION ? MigrationPhase.SHIFT_READS : MigrationPhase.CUT_OVER;
+        assertThat(model.search.reached(
+                        world -> MigrationModel.state(world).phase() == goal && MigrationModel.hasAccount(world, 2)))
+                .as("a run in which the authority passes and the binding succeeds")
                 .isTrue();
     }
 
@@ -104,6 +115,8 @@ class MigrationProtocolTest {
         "NO_CLAIMS, MOVE_DURING_COPY, the owner row is wrong",
         "CLAIMS_WITHOUT_TERM, ROLLBACK_AND_RETURN, the owner row is wrong",
         "CLEANUP_OF_ANY_OWNER, FENCED_RESERVATION, the owner row is wrong",
+        "NO_DIRECT_FENCE, ROLLBACK_AFTER_COMPLETION, a committed write is lost",
+        "NO_REVERSE_RESULTS, ROLLBACK_AFTER_COMPLETION, a key has two results",
         "NO_RESULTS, RACE_DURING_CUT_OVER, a key has two results"
     })
     void unsafeVariantHasCounterexample(Variant variant, Scenario scenario, String violation) {
@@ -112,10 +125,10 @@ class MigrationProtocolTest {
     }
 
     @Test
-    void everyStateBeforeCompletionRollsBack() {
-        for (MigrationState from = MigrationState.INITIAL;
-                from.phase() != MigrationPhase.COMPLETE;
-                from = from.next()) {
+    void everyStateRollsBack() {
+        MigrationState from = MigrationState.INITIAL;
+        while (from.phase() != MigrationPhase.COMPLETE) {
+            from = from.next();
             MigrationState state = from;
             while (state.phase() != MigrationPhase.LEGACY) {
                 MigrationState previous = state.back();
