@@ -36,7 +36,9 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TestCa;
 import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.member.api.MemberServer;
+import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
+import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.derived.ChangeSink;
 import org.haarbiter.member.derived.DerivedStoreException;
@@ -46,8 +48,10 @@ import org.haarbiter.member.derived.RedisCache;
 import org.haarbiter.member.derived.SearchCluster;
 import org.haarbiter.member.jobs.ConsumerService;
 import org.haarbiter.member.jobs.OutboxRelay;
+import org.haarbiter.member.migration.core.MigrationState;
 import org.haarbiter.member.search.SearchClient;
 import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.member.store.MigrationShards;
 import org.haarbiter.member.store.ShardStore;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.ElasticsearchCluster;
@@ -296,6 +300,38 @@ class MemberDerivedStoresIT {
         await("the auto-created index is filled").until(() -> indexed() == MEMBERS);
         assertThat(search("GET", "/members/_mapping", "").findValuesAsText("dynamic"))
                 .containsExactly("strict");
+    }
+
+    @Test
+    void migratedMemberReachesSearchThroughOutbox() throws Exception {
+        openEmptyIndex();
+        Account account = new Account("crm", "copied");
+        try (MigrationShards migration = shards.openMigrationShards()) {
+            migration.createTables();
+            try {
+                migration.store(
+                        MigrationState.INITIAL, List.of(new MemberProfile(MEMBERS, 7, List.of(account))), List.of());
+            } finally {
+                migration.dropTables(0);
+            }
+        }
+        mysql.executeAsRoot("UPDATE member_0.outbox SET at=NOW() - INTERVAL 1 MINUTE WHERE member_id=" + MEMBERS);
+        SearchClient client =
+                new SearchClient(settings, requireNonNull(settings.stores().search()));
+        // As a plain sink, the cluster gets no backfill, so only the outbox can deliver the member.
+        Map<String, ChangeSink> cluster = Map.copyOf(stores.all());
+        stores = register(new DerivedStores(MemberSettings.read(config(""))));
+
+        startRelay(cluster);
+
+        await("search finds the account")
+                .until(() -> client.candidates("test", account), List.of((long) MEMBERS)::equals);
+        assertThat(client.findByPlatform("test", "crm", 10))
+                .extracting(member -> member.path("version").asLong())
+                .containsExactly(7L);
+        await("the outbox is drained")
+                .until(() ->
+                        shards.outbox().pending(shard(), "search-north", -1, 1).isEmpty());
     }
 
     @Test
