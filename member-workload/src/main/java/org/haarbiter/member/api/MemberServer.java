@@ -12,11 +12,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.net.URLDecoder;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -509,20 +506,15 @@ public final class MemberServer implements AutoCloseable {
 
     /** Creates a member. Its ID is derived from the token, so that a retry does not create a second member. */
     private Reply createMember(String token) throws ShardException {
-        try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(token.getBytes(StandardCharsets.UTF_8));
-            long id;
-            long version = 0;
-            // Among a billion members IDs may collide; the later member takes the next ID.
-            for (id = Math.max(1, ByteBuffer.wrap(hash).getLong() >>> 1); version == 0; id++) {
-                version = writer.create(id, token);
-            }
-            id--;
-            relay.onChanged(id);
-            return jsonResponse(200, Map.of("member", Long.toString(id), "version", version));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
+        long id;
+        long version = 0;
+        // Among a billion members IDs may collide; the later member takes the next ID.
+        for (id = IdempotencyKeys.memberId(token); version == 0; id++) {
+            version = writer.create(id, token);
         }
+        id--;
+        relay.onChanged(id);
+        return jsonResponse(200, Map.of("member", Long.toString(id), "version", version));
     }
 
     /** The staleness that the client accepts, in ms. It can only lower the configured bounds. */

@@ -1,5 +1,6 @@
 package org.haarbiter.member.core;
 
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -16,10 +17,18 @@ public final class IdempotencyKeys {
     /** The token that stands for a caller's key in the shards: 24 ASCII characters. */
     public static String token(String caller, String key) {
         // The length separates caller "a" with key "bc" from caller "ab" with key "c".
-        byte[] scoped = (caller.length() + ":" + caller + key).getBytes(StandardCharsets.UTF_8);
+        byte[] hash = sha256(caller.length() + ":" + caller + key);
+        return Base64.getUrlEncoder().encodeToString(Arrays.copyOf(hash, TOKEN_BYTES));
+    }
+
+    /** The first ID to try for the member that this token creates; positive. */
+    public static long memberId(String token) {
+        return Math.max(1, ByteBuffer.wrap(sha256(token)).getLong() >>> 1);
+    }
+
+    private static byte[] sha256(String text) {
         try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(scoped);
-            return Base64.getUrlEncoder().encodeToString(Arrays.copyOf(hash, TOKEN_BYTES));
+            return MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every JDK has SHA-256", e);
         }

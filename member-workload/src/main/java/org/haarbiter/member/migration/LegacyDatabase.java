@@ -205,7 +205,7 @@ final class LegacyDatabase implements MigrationDatabase {
             throws SQLException {
         lockAccount(sql, epoch, account);
         lockMember(sql, epoch, id);
-        String request = (bind ? "bind " : "unbind ") + account;
+        String request = bind ? LoggedRequest.bindText(account) : LoggedRequest.unbindText(account);
         LoggedRequest stored = storedRequest(sql, id, token).orElse(null);
         if (stored != null) {
             return stored.request().equals(request) ? stored.response() : new BindResponse(Result.KEY_REUSED, 0);

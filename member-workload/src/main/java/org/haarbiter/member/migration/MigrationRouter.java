@@ -77,14 +77,14 @@ public final class MigrationRouter implements MemberWriter, AutoCloseable {
     public BindResponse bind(long member, Account account, String token) throws ShardException {
         return write(
                 writer -> writer.bind(member, account, token),
-                response -> LoggedRequest.of(member, token, "bind " + account, response));
+                response -> LoggedRequest.of(member, token, LoggedRequest.bindText(account), response));
     }
 
     @Override
     public BindResponse unbind(long member, Account account, String token) throws ShardException {
         return write(
                 writer -> writer.unbind(member, account, token),
-                response -> LoggedRequest.of(member, token, "unbind " + account, response));
+                response -> LoggedRequest.of(member, token, LoggedRequest.unbindText(account), response));
     }
 
     private <T> T write(Request<T> request, Function<T, Optional<LoggedRequest>> logEntry) throws ShardException {

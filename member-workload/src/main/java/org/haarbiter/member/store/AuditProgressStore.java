@@ -1,7 +1,5 @@
 package org.haarbiter.member.store;
 
-import static org.haarbiter.member.store.ShardSql.update;
-
 import java.time.Duration;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Shard;
@@ -91,7 +89,6 @@ public final class AuditProgressStore {
     }
 
     private boolean set(Shard shard, String clause, Object... values) throws ShardException {
-        return executor.autoCommit(
-                shard, connection -> update(connection, shard, "UPDATE {}.audit_progress SET " + clause, values) == 1);
+        return executor.update(shard, "UPDATE {}.audit_progress SET " + clause, values) == 1;
     }
 }

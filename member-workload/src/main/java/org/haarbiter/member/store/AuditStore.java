@@ -1,7 +1,6 @@
 package org.haarbiter.member.store;
 
 import static org.haarbiter.member.store.ShardSql.placeholders;
-import static org.haarbiter.member.store.ShardSql.update;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -105,16 +104,13 @@ public final class AuditStore {
         updateOwner(account, "settled=1 WHERE settled=" + BindingStore.LOCKED + " AND");
         Shard shard = shards.ofAccount(account);
         String sql = "UPDATE {}.finding SET repaired=TRUE WHERE platform=? AND account=? AND kind=?";
-        Object unused = executor.autoCommit(
-                shard,
-                connection -> update(connection, shard, sql, account.platform(), account.name(), DUPLICATE_BINDING));
+        int unused = executor.update(shard, sql, account.platform(), account.name(), DUPLICATE_BINDING);
     }
 
     private void updateOwner(Account account, String clause) throws ShardException {
         Shard shard = shards.ofAccount(account);
         String sql = "UPDATE {}.owner SET " + clause + " platform=? AND account=?";
-        Object unused = executor.autoCommit(
-                shard, connection -> update(connection, shard, sql, account.platform(), account.name()));
+        int unused = executor.update(shard, sql, account.platform(), account.name());
     }
 
     /** The shard's accounts with an unresolved duplicate binding, and the members that were bound but not the owner. */
@@ -144,18 +140,15 @@ public final class AuditStore {
     /** Stores an audit's finding. A repeated finding replaces the earlier one. */
     public void recordFinding(Shard shard, String kind, Account account, long member, boolean fixed, String reason)
             throws ShardException {
-        Object unused = executor.autoCommit(
+        int unused = executor.update(
                 shard,
-                connection -> update(
-                        connection,
-                        shard,
-                        "REPLACE INTO {}.finding (platform, account, member_id, kind, repaired, reason) VALUES (?, ?, ?, ?, ?, ?)",
-                        account.platform(),
-                        account.name(),
-                        member,
-                        kind,
-                        fixed,
-                        reason));
+                "REPLACE INTO {}.finding (platform, account, member_id, kind, repaired, reason) VALUES (?, ?, ?, ?, ?, ?)",
+                account.platform(),
+                account.name(),
+                member,
+                kind,
+                fixed,
+                reason);
     }
 
     /**
@@ -173,9 +166,7 @@ public final class AuditStore {
     private void deleteAll(Shard shard, String rows, Object value) throws ShardException {
         int deleted = PAGE_SIZE;
         while (deleted == PAGE_SIZE) {
-            deleted = executor.autoCommit(
-                    shard,
-                    connection -> update(connection, shard, "DELETE FROM " + rows + " LIMIT ?", value, PAGE_SIZE));
+            deleted = executor.update(shard, "DELETE FROM " + rows + " LIMIT ?", value, PAGE_SIZE);
         }
     }
 

@@ -25,6 +25,7 @@ import org.haarbiter.member.core.Bindings.UnbindResponse;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.migration.core.LoggedRequest;
 import org.haarbiter.member.store.GroupPool.Step;
 import org.haarbiter.member.store.ShardSql.Statements;
 import org.jspecify.annotations.Nullable;
@@ -158,18 +159,15 @@ public final class BindingStore implements Bindings.Steps {
             }
             // Use one statement, so that the account is never free.
             Shard accountShard = shards.ofAccount(account);
-            Object unused = executor.autoCommit(
+            int unused = executor.update(
                     accountShard,
-                    connection -> update(
-                            connection,
-                            accountShard,
-                            "UPDATE {}.owner SET member_id=?, token=?, settled=0 WHERE platform=? AND account=? AND member_id=? AND token=?",
-                            member,
-                            token,
-                            account.platform(),
-                            account.name(),
-                            owner.member(),
-                            owner.token()));
+                    "UPDATE {}.owner SET member_id=?, token=?, settled=0 WHERE platform=? AND account=? AND member_id=? AND token=?",
+                    member,
+                    token,
+                    account.platform(),
+                    account.name(),
+                    owner.member(),
+                    owner.token());
             return restore(account, member);
         }
         confirm(account, owner);
@@ -194,7 +192,7 @@ public final class BindingStore implements Bindings.Steps {
     @Override
     public Decision bind(long member, Account account, String token) throws ShardException {
         Shard shard = shards.ofMember(member);
-        String request = bindRequest(account);
+        String request = LoggedRequest.bindText(account);
         Statements binding = new Statements()
                 .with(MemberStore.LOCK_MEMBER, member)
                 .with(
@@ -244,7 +242,7 @@ public final class BindingStore implements Bindings.Steps {
             throws SQLException {
         BindResponse current = lookup(connection, shard, member, account);
         BindResponse proposed = current.result() == Result.BOUND ? current : new BindResponse(rejection, 0);
-        return storeResult(connection, shard, member, token, bindRequest(account), proposed);
+        return storeResult(connection, shard, member, token, LoggedRequest.bindText(account), proposed);
     }
 
     /** Stores the proposed result unless the token has one, and returns the response to this request. */
@@ -271,14 +269,10 @@ public final class BindingStore implements Bindings.Steps {
         return members.insertDecision("attempt", RESULT_COLUMNS, "?, ?, ?, ?, " + version);
     }
 
-    private static String bindRequest(Account account) {
-        return "bind " + account;
-    }
-
     @Override
     public UnbindResponse unbind(long member, Account account, String key) throws ShardException {
         Shard shard = shards.ofMember(member);
-        String request = "unbind " + account;
+        String request = LoggedRequest.unbindText(account);
         return executor.write(shard, member, Step.FIRST, true, connection -> {
             Long version = MemberStore.lock(connection, shard, member);
             String token = token(connection, shard, "binding", member, account);
@@ -293,7 +287,7 @@ public final class BindingStore implements Bindings.Steps {
                                 account.platform(),
                                 account.name())
                         .with("DELETE FROM {}.binding WHERE member_id=? AND platform=?", member, account.platform())
-                        .with(VOID_TOKEN, member, token, bindRequest(account));
+                        .with(VOID_TOKEN, member, token, LoggedRequest.bindText(account));
                 Statements statements = members.bumpVersion(unbinding, member);
                 if (insert(connection, shard, statements.sql(), statements.values())) {
                     BindResponse free = new BindResponse(Result.FREE, version + 1);
@@ -339,7 +333,7 @@ public final class BindingStore implements Bindings.Steps {
             if (bound(connection, shard, member, account, token)) {
                 return TokenState.BOUND;
             }
-            int unused = update(connection, shard, VOID_TOKEN, member, token, bindRequest(account));
+            int unused = update(connection, shard, VOID_TOKEN, member, token, LoggedRequest.bindText(account));
             // The token may have bound the account concurrently.
             return bound(connection, shard, member, account, token) ? TokenState.BOUND : TokenState.USED;
         });
@@ -399,9 +393,6 @@ public final class BindingStore implements Bindings.Steps {
 
     /** Deletes token outcomes older than a day, when clients no longer retry; returns their number. */
     public int purgeTokens(Shard shard, int limit) throws ShardException {
-        return executor.autoCommit(
-                shard,
-                connection -> update(
-                        connection, shard, "DELETE FROM {}.attempt WHERE at < NOW(3) - INTERVAL 1 DAY LIMIT ?", limit));
+        return executor.update(shard, "DELETE FROM {}.attempt WHERE at < NOW(3) - INTERVAL 1 DAY LIMIT ?", limit);
     }
 }

@@ -1,7 +1,6 @@
 package org.haarbiter.member.store;
 
 import static org.haarbiter.member.store.ShardSql.placeholders;
-import static org.haarbiter.member.store.ShardSql.update;
 
 import java.time.Instant;
 import java.util.ArrayList;
@@ -203,6 +202,6 @@ public final class MigrationMetadata implements MigrationProtocol.StateLog {
     }
 
     private void execute(String sql, Object... values) throws ShardException {
-        Object unused = executor.autoCommit(shard, connection -> update(connection, shard, sql, values));
+        int unused = executor.update(shard, sql, values);
     }
 }

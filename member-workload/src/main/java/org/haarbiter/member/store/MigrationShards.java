@@ -68,6 +68,10 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
         List<T> run(Shard shard) throws ShardException;
     }
 
+    private interface ItemsTask<I, T> {
+        List<T> run(Shard shard, List<I> items) throws ShardException;
+    }
+
     private interface SchemaChange {
         void run(Connection connection, Shard shard) throws SQLException;
     }
@@ -167,10 +171,8 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     }
 
     private void executeEverywhere(String sql, Object... values) throws ShardException {
-        Object unused = inParallel(
-                shards.shards(),
-                shard -> Collections.singletonList(
-                        executor.autoCommit(shard, connection -> update(connection, shard, sql, values))));
+        Object unused =
+                inParallel(shards.shards(), shard -> Collections.singletonList(executor.update(shard, sql, values)));
     }
 
     @Override
@@ -230,8 +232,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     @Override
     public List<MemberProfile> read(Collection<Long> ids) throws ShardException {
-        Map<Shard, List<Long>> byShard = ids.stream().collect(Collectors.groupingBy(shards::ofMember));
-        return inParallel(byShard.keySet(), shard -> members.getAll(shard, byShard.getOrDefault(shard, List.of())));
+        return perShard(ids, shards::ofMember, members::getAll);
     }
 
     /** The ID, at most {@code last}, up to which the shards have about {@code size} members above {@code after}. */
@@ -286,15 +287,12 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     /** The owners of these accounts; accounts without one are left out. */
     public Map<Account, Long> owners(List<Account> accounts) throws ShardException {
-        Map<Shard, List<Account>> byShard = accounts.stream().collect(Collectors.groupingBy(shards::ofAccount));
-        List<BindingRow> rows = inParallel(byShard.keySet(), shard -> {
+        List<BindingRow> rows = perShard(accounts, shards::ofAccount, (shard, ofShard) -> {
             Statements query = new Statements();
             addRows(
                     query,
                     "SELECT platform, account, member_id, token FROM {}.owner WHERE (platform, account) IN (%s)",
-                    byShard.getOrDefault(shard, List.of()).stream()
-                            .map(account -> row(account))
-                            .toList());
+                    ofShard.stream().map(account -> row(account)).toList());
             return executor.query(shard, BindingRow::read, query.sql(), query.values());
         });
         return rows.stream().collect(Collectors.toMap(BindingRow::account, BindingRow::member));
@@ -330,11 +328,9 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     @Override
     public void acknowledge(List<LoggedRequest> requests) throws ShardException {
-        Map<Shard, List<LoggedRequest>> byShard =
-                requests.stream().collect(Collectors.groupingBy(request -> shards.ofMember(request.member())));
-        Object unused = inParallel(byShard.keySet(), shard -> {
+        Object unused = perShard(requests, request -> shards.ofMember(request.member()), (shard, ofShard) -> {
             Statements deletes = new Statements().with(BEGIN);
-            for (LoggedRequest request : byShard.getOrDefault(shard, List.of())) {
+            for (LoggedRequest request : ofShard) {
                 deletes.with(
                         "DELETE FROM {}.migration_log WHERE member_id=? AND request_key=?",
                         request.member(),
@@ -482,6 +478,13 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
             }
             return List.of();
         });
+    }
+
+    /** Like {@link #inParallel}, for the shards that have some of the items. */
+    private <I, T> List<T> perShard(Collection<I> items, Function<I, Shard> shardOf, ItemsTask<I, T> task)
+            throws ShardException {
+        Map<Shard, List<I>> byShard = items.stream().collect(Collectors.groupingBy(shardOf));
+        return inParallel(byShard.keySet(), shard -> task.run(shard, byShard.getOrDefault(shard, List.of())));
     }
 
     /** Runs the task for each shard, and concatenates the results. The first failure cancels the waiting tasks. */

@@ -1,7 +1,6 @@
 package org.haarbiter.member.store;
 
 import static org.haarbiter.member.store.ShardSql.placeholders;
-import static org.haarbiter.member.store.ShardSql.update;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -54,14 +53,11 @@ public final class OutboxStore {
         List<Object> values = new ArrayList<>(List.of(sink));
         members.forEach(item -> values.add(item.member()));
         members.forEach(item -> values.addAll(List.of(item.member(), item.version())));
-        Object unused = executor.autoCommit(
+        int unused = executor.update(
                 shard,
-                connection -> update(
-                        connection,
-                        shard,
-                        "DELETE FROM {}.outbox WHERE sink=? AND member_id IN (" + placeholders("?", members.size())
-                                + ") AND (member_id, version) IN ("
-                                + placeholders("(?, ?)", members.size()) + ")",
-                        values.toArray()));
+                "DELETE FROM {}.outbox WHERE sink=? AND member_id IN (" + placeholders("?", members.size())
+                        + ") AND (member_id, version) IN ("
+                        + placeholders("(?, ?)", members.size()) + ")",
+                values.toArray());
     }
 }

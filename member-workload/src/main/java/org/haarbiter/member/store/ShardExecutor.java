@@ -324,6 +324,11 @@ final class ShardExecutor implements AutoCloseable {
         }
     }
 
+    /** Runs statements that need no transaction, and returns the first one's update count. */
+    int update(Shard shard, String sql, Object... values) throws ShardException {
+        return autoCommit(shard, connection -> ShardSql.update(connection, shard, sql, values));
+    }
+
     <T> List<T> query(Shard shard, RowMapper<T> mapper, String sql, Object... values) throws ShardException {
         return autoCommit(shard, connection -> queryList(connection, shard, mapper, sql, values));
     }

@@ -1,7 +1,6 @@
 package org.haarbiter.member.store;
 
 import static org.haarbiter.member.store.ShardSql.queryList;
-import static org.haarbiter.member.store.ShardSql.update;
 
 import com.mysql.cj.jdbc.JdbcConnection;
 import java.sql.Connection;
@@ -173,17 +172,14 @@ public final class ShardReader {
         }
         Shard shard = group(name).shards().get(0);
         long now = System.currentTimeMillis();
-        Object unused = executor.autoCommit(
+        int unused = executor.update(
                 shard,
-                connection -> update(
-                        connection,
-                        shard,
-                        "INSERT INTO {}.heartbeat (id, millis) VALUES (1, ?)"
-                                + " ON DUPLICATE KEY UPDATE millis=IF(ABS(millis - ?) < ?, millis, ?)",
-                        now,
-                        now,
-                        minIntervalMillis,
-                        now));
+                "INSERT INTO {}.heartbeat (id, millis) VALUES (1, ?)"
+                        + " ON DUPLICATE KEY UPDATE millis=IF(ABS(millis - ?) < ?, millis, ?)",
+                now,
+                now,
+                minIntervalMillis,
+                now);
     }
 
     private static <T> Work<T> counted(RemoteReadCounter counter, Work<T> work) {

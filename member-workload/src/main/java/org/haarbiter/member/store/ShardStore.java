@@ -1,7 +1,6 @@
 package org.haarbiter.member.store;
 
 import static org.haarbiter.member.store.ShardSql.queryLong;
-import static org.haarbiter.member.store.ShardSql.update;
 
 import java.io.IOException;
 import javax.sql.DataSource;
@@ -94,7 +93,7 @@ public final class ShardStore implements AutoCloseable {
 
     /** Returns once the shard's primary has responded to a statement that does nothing. */
     public void ping(Shard shard) throws ShardException {
-        Object unused = executor.autoCommit(shard, connection -> update(connection, shard, "DO 0"));
+        int unused = executor.update(shard, "DO 0");
     }
 
     /** The shards as a database of a migration; the caller must close it. */
@@ -114,7 +113,7 @@ public final class ShardStore implements AutoCloseable {
 
     /** Updates a shard directly, bypassing the binding protocol and the outbox. */
     public void executeUnchecked(Shard shard, String sql, Object... values) throws ShardException {
-        Object unused = executor.autoCommit(shard, connection -> update(connection, shard, sql, values));
+        int unused = executor.update(shard, sql, values);
     }
 
     /** The versions of the shards' schemas. */

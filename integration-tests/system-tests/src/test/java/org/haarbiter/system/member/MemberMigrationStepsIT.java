@@ -541,7 +541,9 @@ class MemberMigrationStepsIT {
         assertThat(get("/accounts/wechat/wx63").body()).contains(created);
         assertThat(get("/accounts/wechat/wx61").body()).contains("\"6080\"");
         assertThat(get("/members/64").body())
-                .isEqualTo(MemberDocument.of(shards.members().get(64)).body());
+                .isEqualTo(MemberDocument.of(
+                                Objects.requireNonNull(shards.members().get(64)))
+                        .body());
         assertRetriesAreStable();
     }
 

@@ -16,6 +16,16 @@ import org.jspecify.annotations.Nullable;
 public record LoggedRequest(long member, String key, String request, BindResponse response) {
     private static final String CREATE = "create";
 
+    /** The text that is stored with the result of a request to bind this account. */
+    public static String bindText(Account account) {
+        return "bind " + account;
+    }
+
+    /** The text that is stored with the result of a request to unbind this account. */
+    public static String unbindText(Account account) {
+        return "unbind " + account;
+    }
+
     /** The entry for a response; empty if the key belongs to another request, whose entry must stay. */
     public static Optional<LoggedRequest> of(long member, String token, String request, BindResponse response) {
         return response.result() == Result.KEY_REUSED
