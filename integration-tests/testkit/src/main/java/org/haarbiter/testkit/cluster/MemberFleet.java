@@ -524,8 +524,6 @@ public final class MemberFleet implements AutoCloseable {
                             SearchClients.writeTokenFile(workDir, "orders")));
         }
         if (stores == Stores.TWO_CENTRES) {
-            // A failover after the loss of a site takes longer than the default.
-            text.append("retry-timeout-millis: 8000\n");
             text.append("streams:\n");
             brokers.forEach((name, stream) ->
                     text.append("  %s: {name-servers: [\"%s\"]}\n".formatted(name, stream.nameServer())));

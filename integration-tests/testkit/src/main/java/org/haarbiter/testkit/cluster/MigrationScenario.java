@@ -34,7 +34,8 @@ import org.haarbiter.testkit.SqlServer;
 /**
  * Migrates members from PostgreSQL to a managed MySQL group under load, through the shipped commands. During the copy, it
  * kills the copy, a service instance and the MySQL primary, and crashes PostgreSQL. It then cuts over, rolls back, cuts over
- * again, and compares every row of both databases with what the clients were told.
+ * again, completes the migration and rolls that back too, and compares every row of both databases with what the clients
+ * were told.
  */
 public final class MigrationScenario {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
@@ -136,6 +137,7 @@ public final class MigrationScenario {
         step("back");
         clients.beginStage("cut-over");
         step("next");
+        rollBackCompletion(clients);
         Map<Long, Set<String>> expected = clients.finish();
         DECIDED.forEach((id, name) ->
                 expected.computeIfAbsent(id, LegacyFixture::initialAccounts).add("mail:" + name));
@@ -199,6 +201,16 @@ public final class MigrationScenario {
                 throw new IOException("the copy has failed; see copy.log\n" + resumed.logTail());
             }
         }
+    }
+
+    /** Clients write while the legacy database is not mirrored, so only the reverse copy can bring it up to date. */
+    private void rollBackCompletion(MigrationClients clients) throws IOException, InterruptedException {
+        clients.beginStage("completion");
+        step("next", "--complete");
+        clients.beginStage("reverse copy");
+        step("back");
+        step("back");
+        step("back");
     }
 
     private void beginFault(MigrationClients clients, String fault) {
