@@ -407,9 +407,9 @@ public final class MemberServer implements AutoCloseable {
             throws RejectedException, ShardException, DerivedStoreException {
         return switch (route) {
             case "POST members/1" -> createMember(scopedKey(request, caller));
-            case "GET members/1" -> searchByPlatform(caller, request.uri().getRawQuery());
-            case "GET members/2" -> getMember(caller, parseId(path.get(1)), minVersion(request), maxStaleness(request));
-            case "GET accounts/3" -> getAccount(caller, account(path.get(1), path.get(2)), maxStaleness(request));
+            case "GET members/1" -> searchByPlatform(request.uri().getRawQuery());
+            case "GET members/2" -> getMember(parseId(path.get(1)), minVersion(request), maxStaleness(request));
+            case "GET accounts/3" -> getAccount(account(path.get(1), path.get(2)), maxStaleness(request));
             case "PUT members/5", "DELETE members/5" -> {
                 long member = parseId(path.get(1));
                 Account account = account(path.get(3), path.get(4));
@@ -532,9 +532,9 @@ public final class MemberServer implements AutoCloseable {
         return Long.parseLong(millis);
     }
 
-    private Reply getMember(String caller, long id, long minVersion, long maxStalenessMillis)
+    private Reply getMember(long id, long minVersion, long maxStalenessMillis)
             throws RejectedException, ShardException {
-        ReadResult member = reader.member(caller, id, minVersion, maxStalenessMillis);
+        ReadResult member = reader.member(id, minVersion, maxStalenessMillis);
         if (member == null) {
             throw new RejectedException(404, "no member " + id);
         }
@@ -545,10 +545,9 @@ public final class MemberServer implements AutoCloseable {
         return readResponse(member.body(), member);
     }
 
-    private Reply getAccount(String caller, Account account, long maxStalenessMillis)
-            throws RejectedException, ShardException {
+    private Reply getAccount(Account account, long maxStalenessMillis) throws RejectedException, ShardException {
         try {
-            ReadResult owner = reader.account(caller, account, maxStalenessMillis);
+            ReadResult owner = reader.account(account, maxStalenessMillis);
             if (owner == null) {
                 throw new RejectedException(404, "no member is bound to " + account);
             }
@@ -564,8 +563,7 @@ public final class MemberServer implements AutoCloseable {
         return result.degraded() ? reply.with("Degraded", "true") : reply;
     }
 
-    private Reply searchByPlatform(String caller, @Nullable String query)
-            throws RejectedException, DerivedStoreException {
+    private Reply searchByPlatform(@Nullable String query) throws RejectedException, DerivedStoreException {
         // Generated clients send the parameters in either order.
         Matcher matcher =
                 QUERY.matcher(LIMIT_FIRST.matcher(String.valueOf(query)).replaceFirst("$2&$1"));
@@ -588,8 +586,7 @@ public final class MemberServer implements AutoCloseable {
                 mapper.createObjectNode()
                         .set(
                                 "members",
-                                mapper.valueToTree(
-                                        search.findByPlatform(caller, String.valueOf(matcher.group(1)), count)))
+                                mapper.valueToTree(search.findByPlatform(String.valueOf(matcher.group(1)), count)))
                         .toString(),
                 "search");
     }

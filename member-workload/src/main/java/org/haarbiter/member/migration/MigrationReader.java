@@ -52,38 +52,36 @@ final class MigrationReader implements MemberReader {
     }
 
     @Override
-    public @Nullable ReadResult member(String caller, long id, long minVersion, long maxStalenessMillis)
-            throws ShardException {
+    public @Nullable ReadResult member(long id, long minVersion, long maxStalenessMillis) throws ShardException {
         MigrationStateTracker.Lease lease = tracker.lease();
         if (isAuthorityUnknown(lease)) {
-            return newest(caller, id, minVersion, maxStalenessMillis);
+            return newest(id, minVersion, maxStalenessMillis);
         }
         if (!lease.state().phase().legacyDecides()) {
-            return shards.member(caller, id, minVersion, bound(lease, maxStalenessMillis));
+            return shards.member(id, minVersion, bound(lease, maxStalenessMillis));
         }
-        return shift("id", lease, legacyMember(id), () -> shards.member(caller, id, minVersion, maxStalenessMillis));
+        return shift("id", lease, legacyMember(id), () -> shards.member(id, minVersion, maxStalenessMillis));
     }
 
     @Override
-    public @Nullable ReadResult account(String caller, Account account, long maxStalenessMillis)
+    public @Nullable ReadResult account(Account account, long maxStalenessMillis)
             throws ShardException, AccountLockedException {
         MigrationStateTracker.Lease lease = tracker.lease();
         if (isAuthorityUnknown(lease)) {
-            ReadResult copy = shards.account(caller, account, maxStalenessMillis);
+            ReadResult copy = shards.account(account, maxStalenessMillis);
             for (ReadResult candidate : Arrays.asList(copy, legacyOwner(account))) {
-                ReadResult member =
-                        candidate == null ? null : newest(caller, candidate.member(), 0, maxStalenessMillis);
+                ReadResult member = candidate == null ? null : newest(candidate.member(), 0, maxStalenessMillis);
                 if (member != null && member.body().contains(MemberDocument.entry(account))) {
                     return member;
                 }
             }
             // An outdated candidate does not show that the account is free.
-            return copy == null || maxStalenessMillis == 0 ? null : account(caller, account, 0);
+            return copy == null || maxStalenessMillis == 0 ? null : account(account, 0);
         }
         if (!lease.state().phase().legacyDecides()) {
-            return shards.account(caller, account, bound(lease, maxStalenessMillis));
+            return shards.account(account, bound(lease, maxStalenessMillis));
         }
-        return shift("account", lease, legacyOwner(account), () -> shards.account(caller, account, maxStalenessMillis));
+        return shift("account", lease, legacyOwner(account), () -> shards.account(account, maxStalenessMillis));
     }
 
     /** Without a lease, the legacy database's fence shows whether the authority can have changed. */
@@ -105,10 +103,9 @@ final class MigrationReader implements MemberReader {
     }
 
     /** Whichever database is the authority has the higher version, so that is no staler than the shards' result. */
-    private @Nullable ReadResult newest(String caller, long id, long minVersion, long maxStalenessMillis)
-            throws ShardException {
+    private @Nullable ReadResult newest(long id, long minVersion, long maxStalenessMillis) throws ShardException {
         ReadResult old = legacyMember(id);
-        ReadResult copy = shards.member(caller, id, minVersion, maxStalenessMillis);
+        ReadResult copy = shards.member(id, minVersion, maxStalenessMillis);
         if (old == null || copy == null) {
             return old == null ? copy : old;
         }

@@ -15,7 +15,7 @@ public interface MemberReader {
      * @throws ShardException if the primary is unavailable, and no other source is within the bound
      */
     @Nullable
-    ReadResult member(String caller, long id, long minVersion, long maxStalenessMillis) throws ShardException;
+    ReadResult member(long id, long minVersion, long maxStalenessMillis) throws ShardException;
 
     /**
      * Reads the member that has an account; null if there is none.
@@ -24,6 +24,5 @@ public interface MemberReader {
      * @throws ShardException if a primary is unavailable, and the other sources are too stale or contradict each other
      */
     @Nullable
-    ReadResult account(String caller, Account account, long maxStalenessMillis)
-            throws ShardException, AccountLockedException;
+    ReadResult account(Account account, long maxStalenessMillis) throws ShardException, AccountLockedException;
 }

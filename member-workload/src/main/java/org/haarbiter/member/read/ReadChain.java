@@ -72,19 +72,18 @@ public final class ReadChain implements MemberReader, AutoCloseable {
     }
 
     @Override
-    public @Nullable ReadResult member(String caller, long id, long minVersion, long maxStalenessMillis)
-            throws ShardException {
-        Read read = new Read(caller, maxStalenessMillis, found -> found.version() >= minVersion);
+    public @Nullable ReadResult member(long id, long minVersion, long maxStalenessMillis) throws ShardException {
+        Read read = new Read(maxStalenessMillis, found -> found.version() >= minVersion);
         return count("id", read.run(() -> read.member(id)));
     }
 
     @Override
-    public @Nullable ReadResult account(String caller, Account account, long maxStalenessMillis)
+    public @Nullable ReadResult account(Account account, long maxStalenessMillis)
             throws ShardException, AccountLockedException {
         String entry = MemberDocument.entry(account);
         long bound = sources.mayBeLocked(account) ? 0 : maxStalenessMillis;
         Predicate<ReadResult> isOwner = found -> found.body().contains(entry) && !unbindings.supersedes(account, found);
-        Read read = new Read(caller, bound, isOwner);
+        Read read = new Read(bound, isOwner);
         return count("account", read.run(() -> read.account(account)));
     }
 
@@ -113,7 +112,6 @@ public final class ReadChain implements MemberReader, AutoCloseable {
 
     /** One request. It reads each member once per pass, and waits for each unavailable group once. */
     private final class Read {
-        private final String caller;
         private final long boundMillis;
         private final long outageBoundMillis;
         private final Predicate<ReadResult> matches;
@@ -125,8 +123,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
         private final Map<Long, ShardException> unverified = new HashMap<>();
         private boolean lastResort;
 
-        Read(String caller, long maxStalenessMillis, Predicate<ReadResult> matches) {
-            this.caller = caller;
+        Read(long maxStalenessMillis, Predicate<ReadResult> matches) {
             this.boundMillis = Math.min(maxStalenessMillis, settings.maxStalenessMillis());
             this.outageBoundMillis = Math.min(maxStalenessMillis, settings.outageStalenessMillis());
             this.matches = matches;
@@ -162,7 +159,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
             }
             ReadResult newest = null;
             for (Source source : LOCAL_SOURCES) {
-                ReadResult found = sources.member(source, caller, id, lastResort);
+                ReadResult found = sources.member(source, id, lastResort);
                 if (found == null) {
                     continue;
                 }
@@ -182,7 +179,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
                     failedGroups.put(group, e);
                 }
             }
-            ReadResult indexed = sources.member(Source.SEARCH, caller, id, lastResort);
+            ReadResult indexed = sources.member(Source.SEARCH, id, lastResort);
             newest = indexed == null ? newest : indexed.orNewer(newest);
             if (newest != null && matches.test(newest)) {
                 long staleness = newest.stalenessMillis();
@@ -242,7 +239,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
 
         /** Returns a candidate that has the account within the normal bound; null if there is none. */
         private @Nullable ReadResult verifyCandidates(Source source, Account account) {
-            for (long candidate : sources.candidates(source, caller, account, lastResort)) {
+            for (long candidate : sources.candidates(source, account, lastResort)) {
                 ReadResult found = verify(candidate);
                 if (found != null && !found.degraded()) {
                     return found;

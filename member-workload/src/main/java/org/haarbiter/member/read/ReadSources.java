@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 interface ReadSources extends AutoCloseable {
     /** Reads from the cache, a replica or search; null if that is not configured, unavailable or lacks the member. */
     @Nullable
-    ReadResult member(Source source, String caller, long member, boolean lastResort);
+    ReadResult member(Source source, long member, boolean lastResort);
 
     /** The members that may have an account, according to the cache, a replica or search; possibly outdated. */
-    List<Long> candidates(Source source, String caller, Account account, boolean lastResort);
+    List<Long> candidates(Source source, Account account, boolean lastResort);
 
     /** The cache's candidate for an account with its document, in one round trip; null if either is missing. */
     @Nullable

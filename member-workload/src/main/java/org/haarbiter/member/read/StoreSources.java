@@ -50,7 +50,7 @@ final class StoreSources implements ReadSources {
     }
 
     @Override
-    public @Nullable ReadResult member(Source source, String caller, long member, boolean lastResort) {
+    public @Nullable ReadResult member(Source source, long member, boolean lastResort) {
         Shard shard = settings.shards().ofMember(member);
         try {
             return switch (source) {
@@ -62,8 +62,7 @@ final class StoreSources implements ReadSources {
                             : ReadResult.of(MemberDocument.of(found.member()), source, age(found.heartbeatMillis()));
                 }
                 case SEARCH -> {
-                    SearchClient.Indexed found =
-                            search == null ? null : search.get(caller, Long.toString(member), shard);
+                    SearchClient.Indexed found = search == null ? null : search.get(Long.toString(member), shard);
                     yield found == null ? null : ReadResult.of(found.document(), source, age(found.syncedMillis()));
                 }
                 case SHARD, LEGACY ->
@@ -98,12 +97,12 @@ final class StoreSources implements ReadSources {
     }
 
     @Override
-    public List<Long> candidates(Source source, String caller, Account account, boolean lastResort) {
+    public List<Long> candidates(Source source, Account account, boolean lastResort) {
         try {
             return switch (source) {
                 case CACHE -> cache == null ? List.of() : cache.candidates(account, lastResort);
                 case REPLICA -> shards.ownerFromReplica(account, lastResort);
-                case SEARCH -> search == null ? List.of() : search.candidates(caller, account);
+                case SEARCH -> search == null ? List.of() : search.candidates(account);
                 case SHARD, LEGACY ->
                     throw new IllegalArgumentException("a primary's failure must not look like a miss");
             };

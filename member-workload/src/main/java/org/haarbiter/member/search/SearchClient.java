@@ -25,6 +25,7 @@ import org.haarbiter.member.dns.DnsResolver;
 import org.haarbiter.member.locality.RemoteReadCounter;
 import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.settings.MemberSettings;
+import org.haarbiter.member.settings.TrafficRules.Caller;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -71,9 +72,10 @@ public final class SearchClient {
                 SearchCluster.newClient(search.clusters().values().iterator().next());
     }
 
-    private <T> T execute(String caller, Query<T> query) throws DerivedStoreException {
-        HostPort name = Objects.requireNonNullElse(CallerContext.current().search(), search.reads());
-        Semaphore slots = slotsByCaller.computeIfAbsent(caller, key -> new Semaphore(MAX_CONCURRENT));
+    private <T> T execute(Query<T> query) throws DerivedStoreException {
+        Caller caller = CallerContext.current();
+        HostPort name = Objects.requireNonNullElse(caller.search(), search.reads());
+        Semaphore slots = slotsByCaller.computeIfAbsent(caller.name(), key -> new Semaphore(MAX_CONCURRENT));
         if (!slots.tryAcquire()) {
             throw new DerivedStoreException(
                     name.host() + " is too slow: " + MAX_CONCURRENT + " requests are already in flight");
@@ -100,11 +102,11 @@ public final class SearchClient {
     }
 
     /** Reads the shard's watermark and then the member from one cluster, in real time; null if either is missing. */
-    public @Nullable Indexed get(String caller, String member, Shard shard) throws DerivedStoreException {
+    public @Nullable Indexed get(String member, Shard shard) throws DerivedStoreException {
         String watermark =
                 "/" + SearchCluster.WATERMARK_INDEX + "/_source/" + SearchCluster.watermarkId(search.index(), shard);
         try {
-            return execute(caller, (node, deadline) -> {
+            return execute((node, deadline) -> {
                 JsonNode mark = client.request(node, "GET", watermark, "", deadline);
                 JsonNode found = client.request(node, "GET", "/" + search.index() + "/_source/" + member, "", deadline);
                 // The watermark says nothing about an index that has been restored or recreated since.
@@ -125,28 +127,26 @@ public final class SearchClient {
     }
 
     /** The members that are indexed with an account. There can be several while it is being rebound. */
-    public List<Long> candidates(String caller, Account account) throws DerivedStoreException {
+    public List<Long> candidates(Account account) throws DerivedStoreException {
         String entry = MemberDocument.entry(account);
         // The two terms may match different accounts of a member.
-        return find(caller, Map.of("platform", account.platform(), "account", account.name()), MAX_CANDIDATES).stream()
+        return find(Map.of("platform", account.platform(), "account", account.name()), MAX_CANDIDATES).stream()
                 .filter(member -> member.toString().contains(entry))
                 .map(member -> member.path("member").asLong())
                 .toList();
     }
 
     /** The members with an account on a platform, sorted by ID. Their staleness is not bounded. */
-    public List<JsonNode> findByPlatform(String caller, String platform, int limit) throws DerivedStoreException {
-        return find(caller, Map.of("platform", platform), limit);
+    public List<JsonNode> findByPlatform(String platform, int limit) throws DerivedStoreException {
+        return find(Map.of("platform", platform), limit);
     }
 
-    private List<JsonNode> find(String caller, Map<String, String> terms, int limit) throws DerivedStoreException {
+    private List<JsonNode> find(Map<String, String> terms, int limit) throws DerivedStoreException {
         ObjectNode query = JSON.createObjectNode().put("size", limit).put("track_total_hits", false);
         ArrayNode filter = query.putObject("query").putObject("bool").putArray("filter");
         terms.forEach((field, value) -> filter.addObject().putObject("term").put("accounts." + field, value));
-        JsonNode response = execute(
-                caller,
-                (node, deadline) ->
-                        client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
+        JsonNode response = execute((node, deadline) ->
+                client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
         List<JsonNode> members = new ArrayList<>();
         response.path("hits").path("hits").forEach(hit -> members.add(hit.path("_source")));
         // Sort here, to spare the nodes.

@@ -133,7 +133,7 @@ class ReadChainTest {
         for (String group : List.of(group(1), ACCOUNT_GROUP)) {
             down.add(group);
             assertThat(lookUp(ANY)).isEqualTo("1 " + source.label());
-            assertThat(chain.member("", 1, 0, ANY)).isEqualTo(stored.get(0));
+            assertThat(chain.member(1, 0, ANY)).isEqualTo(stored.get(0));
             assertThat(lookUp(999)).isEqualTo("unavailable");
         }
     }
@@ -144,7 +144,7 @@ class ReadChainTest {
         store(Source.REPLICA, 1, 2, 1);
         store(Source.SHARD, 1, 3, 0);
         for (int version = 1; version <= 3; version++) {
-            assertThat(chain.member("", 1, version, ANY)).isEqualTo(stored.get(version - 1));
+            assertThat(chain.member(1, version, ANY)).isEqualTo(stored.get(version - 1));
         }
     }
 
@@ -178,7 +178,7 @@ class ReadChainTest {
 
     private String lookUp(long maxStalenessMillis) throws AccountLockedException {
         try {
-            ReadResult found = chain.account("", ANNA, maxStalenessMillis);
+            ReadResult found = chain.account(ANNA, maxStalenessMillis);
             return found == null
                     ? "none"
                     : found.member() + " " + found.source().label() + (found.degraded() ? " degraded" : "");
@@ -200,7 +200,7 @@ class ReadChainTest {
         }
 
         @Override
-        public @Nullable ReadResult member(Source source, String caller, long member, boolean lastResort) {
+        public @Nullable ReadResult member(Source source, long member, boolean lastResort) {
             return in(source, lastResort)
                     .filter(found -> found.member() == member)
                     .findAny()
@@ -213,7 +213,7 @@ class ReadChainTest {
         }
 
         @Override
-        public List<Long> candidates(Source source, String caller, Account account, boolean lastResort) {
+        public List<Long> candidates(Source source, Account account, boolean lastResort) {
             return in(source, lastResort)
                     .filter(found -> found.body().contains(account.name()))
                     .map(ReadResult::member)
@@ -223,7 +223,7 @@ class ReadChainTest {
         @Override
         public @Nullable ReadResult memberFromPrimary(long member) throws ShardException {
             query(group(member));
-            return member(Source.SHARD, "", member, false);
+            return member(Source.SHARD, member, false);
         }
 
         @Override
@@ -232,7 +232,7 @@ class ReadChainTest {
             if (locked) {
                 throw new AccountLockedException(account);
             }
-            return candidates(Source.SHARD, "", account, false).stream()
+            return candidates(Source.SHARD, account, false).stream()
                     .findAny()
                     .orElse(null);
         }

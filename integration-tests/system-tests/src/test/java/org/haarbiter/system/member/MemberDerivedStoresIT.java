@@ -280,8 +280,7 @@ class MemberDerivedStoresIT {
         search("PUT", "/_snapshot/backup/old?wait_for_completion=true", "{\"indices\": \"members-1\"}");
         SearchClient client =
                 new SearchClient(settings, requireNonNull(settings.stores().search()));
-        Callable<Long> synced =
-                () -> requireNonNull(client.get("test", "50", shard())).syncedMillis();
+        Callable<Long> synced = () -> requireNonNull(client.get("50", shard())).syncedMillis();
         OutboxRelay relay = startRelay(Map.of());
         await("the new index is filled").until(synced, millis -> millis > 0);
         assertThat(indexed()).isEqualTo(MEMBERS);

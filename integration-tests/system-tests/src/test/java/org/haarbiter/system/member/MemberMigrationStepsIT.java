@@ -372,7 +372,7 @@ class MemberMigrationStepsIT {
         Account account = new Account("wechat", "wx13");
         MemberReader onlyCache = new MemberReader() {
             @Override
-            public ReadResult member(String caller, long id, long minVersion, long bound) throws ShardException {
+            public ReadResult member(long id, long minVersion, long bound) throws ShardException {
                 if (bound < 20_000) {
                     throw new ShardException("a", false, "the primary is down", null);
                 }
@@ -381,8 +381,8 @@ class MemberMigrationStepsIT {
             }
 
             @Override
-            public ReadResult account(String caller, Account name, long bound) throws ShardException {
-                return member(caller, 13, 0, bound);
+            public ReadResult account(Account name, long bound) throws ShardException {
+                return member(13, 0, bound);
             }
         };
         MemberSettings isolated = MemberSettings.read(Files.writeString(
@@ -392,9 +392,9 @@ class MemberMigrationStepsIT {
                 MigrationRouter instance = new MigrationRouter(isolated, down, directWriter(), id -> {})) {
             MemberReader reader = instance.reader(onlyCache);
 
-            assertThat(Stream.of(reader.member("app", 13, 0, 60_000), reader.account("app", account, 60_000)))
+            assertThat(Stream.of(reader.member(13, 0, 60_000), reader.account(account, 60_000)))
                     .allMatch(found -> found.member() == 13 && found.degraded() && found.stalenessMillis() == 20_000);
-            assertThatThrownBy(() -> reader.member("app", 13, 0, 0)).hasMessage("the primary is down");
+            assertThatThrownBy(() -> reader.member(13, 0, 0)).hasMessage("the primary is down");
             assertThatThrownBy(() -> instance.create(778, "blind")).hasMessageContaining("cannot confirm");
         }
     }
