@@ -57,6 +57,14 @@ public final class Breaker {
             this.slowMillis = slowMillis;
             this.pauseMillis = pauseMillis;
         }
+
+        /**
+         * Whether a dependency that is only slow gets all calls. An update takes several calls in a row, and would
+         * never finish if each slow one caused the next to be rejected.
+         */
+        private boolean admitsSlowCalls() {
+            return this == CACHE_UPDATES || this == SEARCH_UPDATES || this == STREAM;
+        }
     }
 
     /** A call to the dependency. */
@@ -67,6 +75,9 @@ public final class Breaker {
 
     private final CircuitBreaker breaker;
     private final Counter.Child rejected;
+    private final Kind kind;
+    private final Predicate<Throwable> isFailure;
+    private volatile boolean lastCallFailed;
 
     /** Creates a closed breaker. The name identifies the dependency in metrics and messages. */
     public Breaker(Kind kind, String name) {
@@ -75,6 +86,8 @@ public final class Breaker {
 
     /** Creates a closed breaker that counts only some exceptions as failures, and the others as responses. */
     public Breaker(Kind kind, String name, Predicate<Throwable> isFailure) {
+        this.kind = kind;
+        this.isFailure = isFailure;
         String label = SettingsSection.kebab(kind);
         this.breaker = CircuitBreaker.of(
                 label + " " + name,
@@ -106,18 +119,18 @@ public final class Breaker {
         });
     }
 
-    /** Whether the breaker admits only trial calls. */
+    /** Whether the dependency counts as failing or slow. */
     public boolean isOpen() {
         return breaker.getState() != CircuitBreaker.State.CLOSED;
     }
 
     /**
-     * Makes a call unless the breaker rejects it.
+     * Makes a call unless the breaker rejects it. An open breaker for updates does so only after a failed call.
      *
      * @param rejection creates the exception for a rejected call from a message
      */
     public <T, E extends Exception> T call(Call<T, E> call, Function<String, E> rejection) throws E {
-        if (!breaker.tryAcquirePermission()) {
+        if (!breaker.tryAcquirePermission() && (lastCallFailed || !kind.admitsSlowCalls())) {
             rejected.inc();
             throw rejection.apply("the circuit breaker of " + breaker.getName() + " is open");
         }
@@ -129,9 +142,11 @@ public final class Breaker {
         long startNanos = System.nanoTime();
         try {
             T result = call.run();
+            lastCallFailed = false;
             breaker.onSuccess(System.nanoTime() - startNanos, TimeUnit.NANOSECONDS);
             return result;
         } catch (Exception e) {
+            lastCallFailed = isFailure.test(e);
             breaker.onError(System.nanoTime() - startNanos, TimeUnit.NANOSECONDS, e);
             throw e;
         }
@@ -139,6 +154,7 @@ public final class Breaker {
 
     /** Records a failure that occurred outside {@link #record}. */
     public void recordFailure(Exception failure) {
+        lastCallFailed = isFailure.test(failure);
         breaker.onError(0, TimeUnit.NANOSECONDS, failure);
     }
 

@@ -32,12 +32,34 @@ class BreakerTest {
     void opensOnLatencyAndClosesAfterTrialInBackground() {
         Breaker cache = new Breaker(Breaker.Kind.CACHE, "test");
         for (int i = 0; i < 3; i++) {
-            cache.record(() -> new CompletableFuture<>()
-                    .completeOnTimeout("", 60, TimeUnit.MILLISECONDS)
-                    .join());
+            cache.record(() -> respondAfter(60));
         }
         assertThat(cache.isOpen()).isTrue();
         Eventually.await("a trial call closes the breaker", Duration.ofMinutes(1))
                 .until(() -> !cache.diverts(() -> ""));
+    }
+
+    /** The calls are nested, so that the inner one cannot be a trial call, however long the test takes. */
+    @Test
+    void slowStreamGetsAllCallsUntilOneFails() throws IOException {
+        Breaker stream = new Breaker(Breaker.Kind.STREAM, "test");
+        stream.recordFailure(new IOException("timeout"));
+        stream.recordFailure(new IOException("timeout"));
+        stream.record(() -> respondAfter(810));
+        assertThat(stream.isOpen()).isTrue();
+        Breaker.Call<String, IOException> inner = () -> stream.call(() -> "read", IOException::new);
+        assertThat(stream.call(inner, IOException::new)).isEqualTo("read");
+
+        for (int i = 0; i < 3; i++) {
+            stream.recordFailure(new IOException("timeout"));
+        }
+        assertThatThrownBy(() -> stream.call(inner, IOException::new))
+                .hasMessage("the circuit breaker of stream test is open");
+    }
+
+    private static String respondAfter(int millis) {
+        return new CompletableFuture<String>()
+                .completeOnTimeout("", millis, TimeUnit.MILLISECONDS)
+                .join();
     }
 }

@@ -27,10 +27,12 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.awaitility.core.ConditionFactory;
+import org.awaitility.core.ThrowingRunnable;
 import org.haarbiter.common.http.MetricsText;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TestCa;
@@ -280,7 +282,8 @@ class MemberDerivedStoresIT {
         search("PUT", "/_snapshot/backup/old?wait_for_completion=true", "{\"indices\": \"members-1\"}");
         SearchClient client =
                 new SearchClient(settings, requireNonNull(settings.stores().search()));
-        Callable<Long> synced = () -> requireNonNull(client.get("50", shard())).syncedMillis();
+        Callable<Long> synced =
+                () -> requireNonNull(client.get("50", shard())).syncedMillis();
         OutboxRelay relay = startRelay(Map.of());
         await("the new index is filled").until(synced, millis -> millis > 0);
         assertThat(indexed()).isEqualTo(MEMBERS);
@@ -359,11 +362,13 @@ class MemberDerivedStoresIT {
 
     @Test
     void securedStreamBacksUpAnUnreachableOne() throws Exception {
+        DelayingProxy proxy = register(new DelayingProxy("127.0.0.2", new HostPort(HOST, 21_850)));
         startRocketMq("namesrv.NamesrvStartup", "listenPort=21840");
         ChildProcess broker = startRocketMq("broker.BrokerStartup", """
                 brokerName=a
                 namesrvAddr=127.0.0.1:21840
-                brokerIP1=127.0.0.1
+                bindAddress=127.0.0.1
+                brokerIP1=127.0.0.2
                 listenPort=21850
                 haListenPort=21855
                 mappedFileSizeCommitLog=8388608
@@ -401,21 +406,39 @@ class MemberDerivedStoresIT {
         assertThat(metrics(21_881))
                 .contains("member_consumer_lag_seconds{store=\"search-north\",stream=\"stream-south\"");
 
+        // Each step of the consumer makes several calls, and each of them now counts as slow.
+        proxy.delay(820);
+        awaitStreamBreaker(21_881, 1, () -> {});
+        long slowMillis = System.currentTimeMillis();
+        await("the consumer finishes a step with the slow broker")
+                .untilAsserted(() -> assertThat(
+                                search("GET", "/ha-checkpoint/_search", "").at("/hits/hits"))
+                        .anyMatch(hit -> hit.path("_id").asText().startsWith("stream-north/members-")
+                                && hit.at("/_source/time_millis").asLong() > slowMillis));
+        proxy.restore();
+
+        // Only a call changes a breaker's state, so there must always be something to send.
+        AtomicInteger member = new AtomicInteger(100);
+        ThrowingRunnable change = () -> mysql.executeAsRoot(
+                "INSERT INTO member_0.outbox (sink, member_id, version, at) VALUES ('stream-north', "
+                        + member.incrementAndGet() + ", 1, NOW() - INTERVAL 1 HOUR)");
         broker.freeze();
         try {
-            mysql.executeAsRoot("INSERT INTO member_0.outbox (sink, member_id, version, at)"
-                    + " VALUES ('stream-north', 41, 1, NOW() - INTERVAL 1 HOUR)");
-            awaitStreamBreaker(1);
+            awaitStreamBreaker(21_880, 1, change);
         } finally {
             broker.thaw();
         }
-        awaitStreamBreaker(0);
+        awaitStreamBreaker(21_880, 0, change);
     }
 
-    private static void awaitStreamBreaker(int open) {
+    private static void awaitStreamBreaker(int port, int open, ThrowingRunnable beforeEachPoll) {
         await("the state of the stream's breaker")
-                .untilAsserted(() -> assertThat(metrics(21_880))
-                        .containsPattern("member_breaker_open.kind=\"stream\",name=\"stream-north\",?} " + open));
+                .pollInterval(Duration.ofMillis(500))
+                .untilAsserted(() -> {
+                    beforeEachPoll.run();
+                    assertThat(metrics(port))
+                            .containsPattern("member_breaker_open.kind=\"stream\",name=\"stream-north\",?} " + open);
+                });
     }
 
     private static String metrics(int port) throws IOException {
