@@ -46,7 +46,10 @@ public final class Breaker {
         CACHE_UPDATES(2_000, 100),
         /** Only the first connection; the client follows failovers itself. It logs every failed attempt. */
         SENTINELS(5_000, 2_000),
+        /** Searches by platform. */
         SEARCH(1_000, 500),
+        /** Separate from searches by platform, which take longer and have no other source. */
+        SEARCH_READS(500, 500),
         SEARCH_UPDATES(2_000, 100),
         STREAM(800, 100);
 

@@ -129,7 +129,7 @@ public final class ReadChain implements MemberReader, AutoCloseable {
             this.matches = matches;
         }
 
-        /** Makes a second pass if the first fails, because a slow cache or replica is better than no answer. */
+        /** Makes a second pass if the first fails, because a slow source is better than no answer. */
         <E extends Exception> @Nullable ReadResult run(Pass<E> pass) throws ShardException, E {
             try {
                 return pass.run();

@@ -62,7 +62,8 @@ final class StoreSources implements ReadSources {
                             : ReadResult.of(MemberDocument.of(found.member()), source, age(found.heartbeatMillis()));
                 }
                 case SEARCH -> {
-                    SearchClient.Indexed found = search == null ? null : search.get(Long.toString(member), shard);
+                    SearchClient.Indexed found =
+                            search == null ? null : search.get(Long.toString(member), shard, lastResort);
                     yield found == null ? null : ReadResult.of(found.document(), source, age(found.syncedMillis()));
                 }
                 case SHARD, LEGACY ->
@@ -102,7 +103,7 @@ final class StoreSources implements ReadSources {
             return switch (source) {
                 case CACHE -> cache == null ? List.of() : cache.candidates(account, lastResort);
                 case REPLICA -> shards.ownerFromReplica(account, lastResort);
-                case SEARCH -> search == null ? List.of() : search.candidates(account);
+                case SEARCH -> search == null ? List.of() : search.candidates(account, lastResort);
                 case SHARD, LEGACY ->
                     throw new IllegalArgumentException("a primary's failure must not look like a miss");
             };

@@ -47,7 +47,7 @@ public final class SearchClient {
     private final Map<String, Semaphore> slotsByCaller = new ConcurrentHashMap<>();
 
     /** By address, so that the cluster to which a name fails over does not inherit an open breaker. */
-    private final Map<HostPort, Breaker> breakers = new ConcurrentHashMap<>();
+    private final Map<BreakerKey, Breaker> breakers = new ConcurrentHashMap<>();
 
     private final RemoteReadCounter remoteReads;
 
@@ -57,6 +57,22 @@ public final class SearchClient {
      * @param syncedMillis the document has every change committed before this wall-clock time
      */
     public record Indexed(MemberDocument document, long syncedMillis) {}
+
+    private record BreakerKey(Breaker.Kind kind, HostPort node) {}
+
+    /** The purpose of a query, which decides what an open breaker does with it. */
+    private enum Purpose {
+        /** There is no other source, so the client's query is the trial call. */
+        SEARCH,
+        /** The read moves on to its next source, and the trial call runs in the background. */
+        READ,
+        /** The read has no source left, and ignores the breaker. */
+        LAST_RESORT_READ;
+
+        static Purpose ofRead(boolean lastResort) {
+            return lastResort ? LAST_RESORT_READ : READ;
+        }
+    }
 
     private interface Query<T> {
         T run(HostPort node, long deadlineNanos) throws HttpClientException;
@@ -72,7 +88,7 @@ public final class SearchClient {
                 SearchCluster.newClient(search.clusters().values().iterator().next());
     }
 
-    private <T> T execute(Query<T> query) throws DerivedStoreException {
+    private <T> T execute(Purpose purpose, Query<T> query) throws DerivedStoreException {
         Caller caller = CallerContext.current();
         HostPort name = Objects.requireNonNullElse(caller.search(), search.reads());
         Semaphore slots = slotsByCaller.computeIfAbsent(caller.name(), key -> new Semaphore(MAX_CONCURRENT));
@@ -82,9 +98,16 @@ public final class SearchClient {
         }
         try {
             HostPort node = new HostPort(resolver.resolve(name.host()), name.port());
-            return breakers.computeIfAbsent(
-                            node, n -> new Breaker(Breaker.Kind.SEARCH, n.toString(), SearchCluster::isOutage))
-                    .call(() -> send(node, query), DerivedStoreException::new);
+            Breaker breaker = breakers.computeIfAbsent(
+                    new BreakerKey(purpose == Purpose.SEARCH ? Breaker.Kind.SEARCH : Breaker.Kind.SEARCH_READS, node),
+                    key -> new Breaker(key.kind(), node.toString(), SearchCluster::isOutage));
+            if (purpose == Purpose.SEARCH) {
+                return breaker.call(() -> send(node, query), DerivedStoreException::new);
+            }
+            if (purpose == Purpose.READ && breaker.diverts(() -> send(node, this::trial))) {
+                throw new DerivedStoreException("the circuit breaker of search " + node + " is open");
+            }
+            return breaker.record(() -> send(node, query));
         } catch (IOException e) {
             throw new DerivedStoreException("cannot resolve " + name.host() + ": " + e.getMessage(), e);
         } finally {
@@ -101,12 +124,20 @@ public final class SearchClient {
         }
     }
 
+    /** Takes as many round trips as {@link #get}, because a cheaper call would close the breaker of a slow cluster. */
+    private JsonNode trial(HostPort node, long deadline) throws HttpClientException {
+        String index = "/" + search.index();
+        client.request(node, "POST", index + "/_mget", "{\"ids\": [\"0\"]}", deadline);
+        client.request(node, "GET", index + "/_search?size=0&track_total_hits=false", "", deadline);
+        return client.request(node, "GET", SearchCluster.generationPath(search.index()), "", deadline);
+    }
+
     /** Reads the shard's watermark and then the member from one cluster, in real time; null if either is missing. */
-    public @Nullable Indexed get(String member, Shard shard) throws DerivedStoreException {
+    public @Nullable Indexed get(String member, Shard shard, boolean ignoreBreaker) throws DerivedStoreException {
         String watermark =
                 "/" + SearchCluster.WATERMARK_INDEX + "/_source/" + SearchCluster.watermarkId(search.index(), shard);
         try {
-            return execute((node, deadline) -> {
+            return execute(Purpose.ofRead(ignoreBreaker), (node, deadline) -> {
                 JsonNode mark = client.request(node, "GET", watermark, "", deadline);
                 JsonNode found = client.request(node, "GET", "/" + search.index() + "/_source/" + member, "", deadline);
                 // The watermark says nothing about an index that has been restored or recreated since.
@@ -127,10 +158,11 @@ public final class SearchClient {
     }
 
     /** The members that are indexed with an account. There can be several while it is being rebound. */
-    public List<Long> candidates(Account account) throws DerivedStoreException {
+    public List<Long> candidates(Account account, boolean ignoreBreaker) throws DerivedStoreException {
         String entry = MemberDocument.entry(account);
         // The two terms may match different accounts of a member.
-        return find(Map.of("platform", account.platform(), "account", account.name()), MAX_CANDIDATES).stream()
+        Map<String, String> terms = Map.of("platform", account.platform(), "account", account.name());
+        return find(Purpose.ofRead(ignoreBreaker), terms, MAX_CANDIDATES).stream()
                 .filter(member -> member.toString().contains(entry))
                 .map(member -> member.path("member").asLong())
                 .toList();
@@ -138,15 +170,17 @@ public final class SearchClient {
 
     /** The members with an account on a platform, sorted by ID. Their staleness is not bounded. */
     public List<JsonNode> findByPlatform(String platform, int limit) throws DerivedStoreException {
-        return find(Map.of("platform", platform), limit);
+        return find(Purpose.SEARCH, Map.of("platform", platform), limit);
     }
 
-    private List<JsonNode> find(Map<String, String> terms, int limit) throws DerivedStoreException {
+    private List<JsonNode> find(Purpose purpose, Map<String, String> terms, int limit) throws DerivedStoreException {
         ObjectNode query = JSON.createObjectNode().put("size", limit).put("track_total_hits", false);
         ArrayNode filter = query.putObject("query").putObject("bool").putArray("filter");
         terms.forEach((field, value) -> filter.addObject().putObject("term").put("accounts." + field, value));
-        JsonNode response = execute((node, deadline) ->
-                client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
+        JsonNode response = execute(
+                purpose,
+                (node, deadline) ->
+                        client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
         List<JsonNode> members = new ArrayList<>();
         response.path("hits").path("hits").forEach(hit -> members.add(hit.path("_source")));
         // Sort here, to spare the nodes.

@@ -232,9 +232,7 @@ class ReadChainTest {
             if (locked) {
                 throw new AccountLockedException(account);
             }
-            return candidates(Source.SHARD, account, false).stream()
-                    .findAny()
-                    .orElse(null);
+            return candidates(Source.SHARD, account, false).stream().findAny().orElse(null);
         }
 
         @Override

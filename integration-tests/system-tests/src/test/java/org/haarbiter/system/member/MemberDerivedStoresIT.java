@@ -283,7 +283,7 @@ class MemberDerivedStoresIT {
         SearchClient client =
                 new SearchClient(settings, requireNonNull(settings.stores().search()));
         Callable<Long> synced =
-                () -> requireNonNull(client.get("50", shard())).syncedMillis();
+                () -> requireNonNull(client.get("50", shard(), false)).syncedMillis();
         OutboxRelay relay = startRelay(Map.of());
         await("the new index is filled").until(synced, millis -> millis > 0);
         assertThat(indexed()).isEqualTo(MEMBERS);

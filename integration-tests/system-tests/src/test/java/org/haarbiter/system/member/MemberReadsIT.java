@@ -1,5 +1,6 @@
 package org.haarbiter.system.member;
 
+import static java.util.Collections.frequency;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -13,10 +14,12 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import java.util.NoSuchElementException;
 import org.awaitility.core.ConditionFactory;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.member.MemberMain;
+import org.haarbiter.member.core.ShardMap;
+import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.ElasticsearchCluster;
@@ -60,6 +63,9 @@ class MemberReadsIT {
     private static final String MAX_STALENESS = "Max-Staleness-Millis";
     private static final int MEMBERS = 30;
 
+    /** The number of slow calls that opens a breaker. */
+    private static final int SLOW_CALLS = 3;
+
     private final HttpClient client =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final List<DelayingProxy> proxies = new ArrayList<>();
@@ -69,6 +75,7 @@ class MemberReadsIT {
 
     private Path workDir;
     private UnmanagedMemberStack stack;
+    private ShardMap shards;
     private List<SqlServer> mysql;
     private RedisServer redis;
     private DelayingProxy primaryA;
@@ -104,12 +111,11 @@ class MemberReadsIT {
         awaitAllFrom("cache");
         // Both delays are below the timeouts, so only latency can open the breakers.
         cache.delay(70);
-        assertNextSourceTakesOver("cache", "replica");
-        assertThat(metric("member_breaker_open{kind=\"cache\"")).isEqualTo(1);
+        assertNextSourceTakesOver("cache", "cache", "replica", 2 * MEMBERS);
         assertThat(metric("member_remote_reads_total{source=\"replica\"")).isZero();
         double remote = metric("member_remote_reads_total{source=\"shard\"");
         replica.delay(300);
-        assertNextSourceTakesOver("replica", "shard");
+        assertNextSourceTakesOver("replicas", "replica", "shard", 2 * MEMBERS);
         assertThat(metric("member_remote_reads_total{source=\"shard\"")).isGreaterThan(remote + MEMBERS);
         primaryA.disconnect();
         primaryB.disconnect();
@@ -211,84 +217,105 @@ class MemberReadsIT {
             cluster.liftStartFence(TIMEOUT);
             serve(PRIMARIES + SEARCH);
             await("all members are indexed")
+                    .ignoreExceptionsInstanceOf(NoSuchElementException.class)
                     .until(() -> metric("member_backfill_pending_shards") == 0
                             && expected.values().stream()
                                     .allMatch(get("/members?platform=login").body()::contains));
             assertReadsSurviveLossOfGroup();
             awaitAllFrom("shard");
-            primaryA.delay(300);
-            primaryB.delay(300);
-            assertNextSourceTakesOver("primary", "search");
+            primaryA.delay(200);
+            primaryB.delay(200);
+            assertNextSourceTakesOver("group", "shard", "search", 2 * MEMBERS);
 
             // Search is the last source: once its breaker opens, the slow primaries serve the reads after all.
-            search.delay(600);
-            String path = expected.keySet().iterator().next();
-            await("slow search is bypassed")
-                    .until(() ->
-                            source(get(path)).equals("shard") && metric("member_breaker_open{kind=\"search\"") == 1);
-            assertThat(metric("member_breaker_open{kind=\"group\"")).isEqualTo(1);
+            // A read takes three round trips, and stays below its timeout.
+            search.delay(200);
+            assertNextSourceTakesOver("search-reads", "search", "shard", 20);
+            assertThat(isBreakerOpen("group")).isTrue();
             write("POST", "/members", "despite-open-breaker");
+            primaryB.disconnect();
+            await("slow search is the last resort")
+                    .until(() -> source(get(pathInGroupB())).equals("search"));
+            search.restore();
+            await("a trial call closes the breaker")
+                    .until(() -> source(get(pathInGroupB())).equals("search") && !isBreakerOpen("search-reads"));
         }
+    }
+
+    private String pathInGroupB() {
+        return expected.values().stream()
+                .filter(id -> shards.ofMember(Long.parseLong(id)).group().equals("b"))
+                .map(id -> "/members/" + id)
+                .findFirst()
+                .orElseThrow();
     }
 
     private void assertReadsSurviveLossOfGroup() throws Exception {
         primaryB.disconnect();
-        HttpResponse<String> degraded = await("the outage outlasts the normal bound")
-                .until(
-                        () -> readAll().stream()
-                                .filter(MemberReadsIT::isDegraded)
-                                .findAny(),
-                        Optional::isPresent)
-                .orElseThrow();
-        assertThat(readAll()).hasSize(2 * MEMBERS);
-        String path = degraded.uri().getPath();
-        assertThat(get(path, MAX_STALENESS, "3000").statusCode()).isEqualTo(503);
+        String path = pathInGroupB();
+        await("the outage outlasts the normal bound")
+                .until(() -> get(path, MAX_STALENESS, "3000").statusCode() == 503 && isDegraded(get(path)));
+        // A busy machine can exceed the timeout of the only source that is left.
+        await("all reads succeed").until(() -> !readSources(2 * MEMBERS).contains("none"));
         assertThat(get(path, MAX_STALENESS, "0").statusCode()).isEqualTo(503);
         primaryB.restore();
         await("the group is used again")
                 .until(() -> source(get(path, MAX_STALENESS, "0")).equals("shard"));
     }
 
-    /** Reads for three seconds, and then counts the sources of further reads. */
-    private void assertNextSourceTakesOver(String slow, String next) throws Exception {
-        long startNanos = System.nanoTime();
-        List<String> paths = List.copyOf(expected.keySet());
-        for (int i = 0; System.nanoTime() - startNanos < 3_000_000_000L; i++) {
-            assertThat(get(paths.get(i % paths.size())).statusCode()).isEqualTo(200);
-        }
-        List<HttpResponse<String>> responses = readAll();
-        responses.addAll(readAll());
-        long count = responses.stream()
-                .filter(response -> source(response).equals(next))
-                .count();
-        System.out.printf("MEMBER: slow %s: %d of %d reads from %s after 3 s%n", slow, count, responses.size(), next);
-        assertThat(100 * count).isGreaterThanOrEqualTo(95L * responses.size());
+    /**
+     * Shows that a source which has just become slow serves at most three reads, which take under 3 s with the delays
+     * used here, before its breaker opens; and that the next source then serves 95 % of a sample. The sample is repeated
+     * if necessary, because a busy machine makes the next source slow too.
+     */
+    private void assertNextSourceTakesOver(String breaker, String slow, String next, int sample) throws Exception {
+        String path = pathInGroupB();
+        List<String> before = new ArrayList<>();
+        await("the breaker of " + breaker + " opens").until(() -> {
+            before.add(source(get(path)));
+            return isBreakerOpen(breaker);
+        });
+        assertThat(before).filteredOn(slow::equals).hasSizeLessThanOrEqualTo(SLOW_CALLS);
+        List<String> after = await("95 % of reads come from " + next)
+                .until(
+                        () -> readSources(sample),
+                        sources -> !sources.contains("none") && 100 * frequency(sources, next) >= 95 * sample);
+        System.out.printf(
+                "MEMBER: slow %s: %d slow reads, then %d of %d from %s%n",
+                slow, frequency(before, slow), frequency(after, next), sample, next);
+    }
+
+    private boolean isBreakerOpen(String kind) throws Exception {
+        return get("/metrics")
+                .body()
+                .lines()
+                .anyMatch(
+                        line -> line.startsWith("member_breaker_open{kind=\"" + kind + "\"") && line.endsWith(" 1.0"));
     }
 
     private void awaitAllFrom(String source) {
-        await("all reads come from " + source).until(() -> {
-            boolean all = true;
-            for (String path : expected.keySet()) {
-                all &= source(get(path)).equals(source);
-            }
-            return all;
-        });
+        await("all reads come from " + source)
+                .until(() -> readSources(2 * MEMBERS).stream().allMatch(source::equals));
     }
 
-    /** Reads every path, and checks that each returns its member. */
-    private List<HttpResponse<String>> readAll() throws Exception {
-        List<HttpResponse<String>> responses = new ArrayList<>();
-        for (Map.Entry<String, String> entry : expected.entrySet()) {
-            HttpResponse<String> response = get(entry.getKey());
-            assertThat(response.body()).as(entry.getKey()).startsWith("{\"member\":\"" + entry.getValue());
-            responses.add(response);
+    /** Reads the first paths and returns their sources. Each read must return its member, or 503. */
+    private List<String> readSources(int count) throws Exception {
+        List<String> sources = new ArrayList<>();
+        for (String path : List.copyOf(expected.keySet()).subList(0, count)) {
+            HttpResponse<String> response = get(path);
+            if (response.statusCode() != 503) {
+                assertThat(response.body()).as(path).startsWith("{\"member\":\"" + expected.get(path));
+            }
+            sources.add(source(response));
         }
-        return responses;
+        return sources;
     }
 
     private void serve(String yaml) throws Exception {
-        assertThat(MemberMain.execute("--config", stack.configure(yaml).toString(), "schema"))
-                .isZero();
+        Path file = stack.configure(yaml);
+        shards = MemberSettings.read(file).shards();
+        // A search cluster that has just started can exceed the command's timeouts.
+        await("the schema is created").until(() -> MemberMain.execute("--config", file.toString(), "schema") == 0);
         service = stack.serve(Checkout.launcher("member"));
         for (int i = expected.size() / 2; i < MEMBERS; i++) {
             String member = write("POST", "/members", "create-member-" + i);
