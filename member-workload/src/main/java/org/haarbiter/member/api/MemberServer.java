@@ -161,7 +161,7 @@ public final class MemberServer implements AutoCloseable {
         RELOAD_SUCCESSFUL.set(1);
         this.search = settings.stores().search() == null
                 ? null
-                : new SearchClient(settings, settings.stores().search());
+                : new SearchClient(settings, settings.stores().search(), relay::onChanged);
         this.reads = new ReadChain(settings, shards, stores, search, relay::onCacheMiss);
         MemberWriter direct = new ShardWriter(shards.members(), bindings);
         this.migration =

@@ -1,9 +1,11 @@
 package org.haarbiter.member.derived;
 
+import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.MemberProfile;
 
@@ -23,6 +25,19 @@ public record MemberDocument(String id, long version, String body) {
         StringBuilder text = new StringBuilder("{\"platform\":\"" + account.platform() + "\",\"account\":\"");
         JsonStringEncoder.getInstance().quoteAsString(account.name(), text);
         return text.append("\"}").toString();
+    }
+
+    /** Whether the body is one JSON object that begins as {@link #of} writes it for this ID and version. */
+    public boolean isWellFormed() {
+        if (!body.startsWith("{\"member\":\"" + id + "\",\"version\":" + version + ",\"accounts\":[")) {
+            return false;
+        }
+        try (JsonParser parser = JSON.createParser(body)) {
+            parser.nextToken();
+            return Long.parseLong(id) > 0 && parser.skipChildren().nextToken() == null;
+        } catch (IOException | NumberFormatException e) {
+            return false;
+        }
     }
 
     /** The document for a member. */

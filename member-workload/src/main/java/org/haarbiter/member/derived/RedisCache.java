@@ -13,18 +13,24 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardMap;
 import org.haarbiter.member.settings.MemberSettings;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import redis.clients.jedis.ConnectionPoolConfig;
 import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.Pipeline;
 import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.Response;
+import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
@@ -32,9 +38,23 @@ import redis.clients.jedis.exceptions.JedisException;
  * than the stored one, so concurrent, late and repeated writes are harmless. Thread-safe.
  */
 public final class RedisCache implements WatermarkStore {
+    private static final Logger LOG = LoggerFactory.getLogger(RedisCache.class);
+
+    /** Returns an entry's version, or -1. Deletes a foreign or corrupt value, which would fail or reject each write. */
+    private static final String VERSION = """
+            local function version(key)
+              local m = redis.pcall('HMGET', key, 'v', 'd')
+              local v = m[1] and #m[1] < 19 and string.match(m[1], '^%d+$')
+              local head = v and '{"member":"' .. string.sub(key, 8) .. '","version":' .. v .. ','
+              if v and (not m[2] or string.sub(m[2], 1, #head) == head) then return tonumber(v) end
+              if m.err or m[1] or m[2] then redis.call('DEL', key) end
+              return -1
+            end
+            """;
+
     /** Also points each account at its member and watermark. These keys are only hints, and are never invalidated. */
-    private static final String PUT_SCRIPT = """
-            local have = tonumber(redis.call('HGET', KEYS[1], 'v') or -1)
+    private static final String PUT_SCRIPT = VERSION + """
+            local have = version(KEYS[1])
             if tonumber(ARGV[1]) < have then return 0 end
             redis.call('HSET', KEYS[1], 'v', ARGV[1], 'd', ARGV[2])
             redis.call('PEXPIRE', KEYS[1], ARGV[3])
@@ -44,17 +64,19 @@ public final class RedisCache implements WatermarkStore {
             return 1""";
 
     /** Neither creates an entry nor extends its life: the watermark may have passed a newer version long ago. */
-    private static final String REPLAY_SCRIPT = """
-            local have = tonumber(redis.call('HGET', KEYS[1], 'v'))
-            if not have or tonumber(ARGV[1]) < have then return 0 end
+    private static final String REPLAY_SCRIPT = VERSION + """
+            local have = version(KEYS[1])
+            if have < 0 or tonumber(ARGV[1]) < have then return 0 end
             redis.call('HSET', KEYS[1], 'v', ARGV[1], 'd', ARGV[2])
             return 1""";
 
-    /** Follows an account's hint in one round trip. */
+    /** Follows an account's hint in one round trip. A value of another type is a miss. */
     private static final String LOOKUP_SCRIPT = """
-            local id, watermark = string.match(redis.call('GET', KEYS[1]) or '', '^member:(%d+) (.*)')
-            local m = id and redis.call('HMGET', 'member:' .. id, 'v', 'd')
-            return m and m[2] and table.concat({id, m[1], redis.call('PTTL', watermark), m[2]}, ' ') or ''""";
+            local id, watermark = string.match(redis.call('MGET', KEYS[1])[1] or '', '^member:(%d+) (.*)')
+            local m = id and redis.pcall('HMGET', 'member:' .. id, 'v', 'd')
+            return m and m[1] and m[2] and table.concat({id, m[1], redis.call('PTTL', watermark), m[2]}, ' ') or ''""";
+
+    private static final Pattern HINT = Pattern.compile("member:(\\d+) .*");
 
     private static final String NOW = """
             local time = redis.call('TIME')
@@ -69,10 +91,10 @@ public final class RedisCache implements WatermarkStore {
      * Replaces outdated entries with tombstones, which reject a late fill for a minute, and advances the watermark.
      * Each call changes the generation, so the next one fails if a failover or a restore has undone it.
      */
-    private static final String ADVANCE_SCRIPT = NOW + """
+    private static final String ADVANCE_SCRIPT = VERSION + NOW + """
             if (redis.call('HGET', KEYS[1], 'generation') or '') ~= ARGV[1] then return false end
             for i = 3, #KEYS do
-              if tonumber(redis.call('HGET', KEYS[i], 'v') or -1) < tonumber(ARGV[i + 3]) then
+              if version(KEYS[i]) < tonumber(ARGV[i + 3]) then
                 redis.call('HSET', KEYS[i], 'v', ARGV[i + 3])
                 redis.call('HDEL', KEYS[i], 'd')
                 redis.call('PEXPIRE', KEYS[i], 60000)
@@ -98,6 +120,7 @@ public final class RedisCache implements WatermarkStore {
     private final Breaker readBreaker;
     private final Breaker updateBreaker;
     private final Breaker connectBreaker;
+    private final LogThrottle<String> corruptionLog = new LogThrottle<>(Duration.ofSeconds(10));
     private final AtomicBoolean connecting = new AtomicBoolean();
     private final ReadBatcher<Query, Optional<Cached>> batcher = new ReadBatcher<>(queries -> readAll(queries, false));
     private volatile @Nullable RedisSentinelClient client;
@@ -213,17 +236,60 @@ public final class RedisCache implements WatermarkStore {
 
     /** The member that was last cached with an account, if any. It may have unbound the account since. */
     public List<Long> candidates(Account account, boolean ignoreBreaker) throws DerivedStoreException {
-        return read(ignoreBreaker, redis -> {
-            String key = redis.get("account:" + account);
-            return key == null ? List.of() : List.of(Long.valueOf(key.substring(key("").length(), key.indexOf(' '))));
-        });
+        String key = "account:" + account;
+        return read(ignoreBreaker, redis -> parseOrMiss(key, () -> parseHint(redis.get(key)))).stream()
+                .toList();
+    }
+
+    private static @Nullable Long parseHint(@Nullable String value) {
+        if (value == null) {
+            return null;
+        }
+        Matcher hint = HINT.matcher(value);
+        if (!hint.matches()) {
+            throw new IllegalArgumentException("it is not 'member:ID WATERMARK'");
+        }
+        return Long.valueOf(hint.group(1));
+    }
+
+    private interface ValueParser<T> {
+        /** Returns null for a missing value, and throws {@link IllegalArgumentException} for a corrupt one. */
+        @Nullable
+        T parse();
+    }
+
+    /**
+     * Treats a foreign or corrupt value as a miss, so that it fails no other read of its batch and opens no breaker.
+     * The write that follows a miss replaces it.
+     */
+    private <T> Optional<T> parseOrMiss(String name, ValueParser<T> parser) {
+        try {
+            return Optional.ofNullable(parser.parse());
+        } catch (IllegalArgumentException | JedisDataException e) {
+            // A Redis error begins with its code.
+            if (e instanceof JedisDataException
+                    && !String.valueOf(e.getMessage()).startsWith("WRONGTYPE")) {
+                throw e;
+            }
+            corruptionLog
+                    .tryAcquire(settings.group(), System.nanoTime())
+                    .ifPresent(suppressed -> LOG.warn(
+                            "cache {} has a foreign or corrupt value for {}, which counts as a miss: {} ({} earlier"
+                                    + " values were not logged)",
+                            settings.group(),
+                            name,
+                            e instanceof NumberFormatException ? "a number is invalid" : e.getMessage(),
+                            suppressed));
+            return Optional.empty();
+        }
     }
 
     /** Combines {@link #candidates} and {@link #get}; null on a miss. */
     public @Nullable Cached getCandidate(Account account) throws DerivedStoreException {
         Query query = pipeline -> {
-            Response<Object> reply = pipeline.eval(LOOKUP_SCRIPT, 1, "account:" + account);
-            return () -> Optional.ofNullable(parseLookup(reply.get().toString()));
+            String key = "account:" + account;
+            Response<Object> reply = pipeline.eval(LOOKUP_SCRIPT, 1, key);
+            return () -> parseOrMiss(key, () -> parseLookup(reply.get().toString()));
         };
         return batcher.read(query).orElse(null);
     }
@@ -232,9 +298,16 @@ public final class RedisCache implements WatermarkStore {
         String[] fields = reply.split(" ", 4);
         return fields.length == 1
                 ? null
-                : new Cached(
-                        new MemberDocument(fields[0], Long.parseLong(fields[1]), fields[3]),
-                        stalenessMillis(Long.parseLong(fields[2])));
+                : toCached(
+                        new MemberDocument(fields[0], Long.parseLong(fields[1]), fields[3]), Long.parseLong(fields[2]));
+    }
+
+    private static @Nullable Cached toCached(@Nullable MemberDocument document, long watermarkPttl) {
+        if (document != null && !document.isWellFormed()) {
+            throw new IllegalArgumentException(
+                    "it is not the JSON document of member " + document.id() + " at version " + document.version());
+        }
+        return document == null ? null : new Cached(document, stalenessMillis(watermarkPttl));
     }
 
     private static @Nullable MemberDocument toDocument(String member, List<String> fields) {
@@ -325,7 +398,7 @@ public final class RedisCache implements WatermarkStore {
         T parse(String name, A response);
     }
 
-    /** Fetches one value for each name, in one pipeline; missing values are left out. */
+    /** Fetches one value for each name, in one pipeline; missing and corrupt values are left out. */
     private <A, T> Map<String, T> fetchAll(
             Collection<String> names, BiFunction<Pipeline, String, Response<A>> command, ReplyParser<A, T> parser)
             throws DerivedStoreException {
@@ -335,12 +408,8 @@ public final class RedisCache implements WatermarkStore {
                 Map<String, Response<A>> responses = new TreeMap<>();
                 names.forEach(name -> responses.put(name, command.apply(pipeline, name)));
                 pipeline.sync();
-                responses.forEach((name, response) -> {
-                    T value = parser.parse(name, response.get());
-                    if (value != null) {
-                        values.put(name, value);
-                    }
-                });
+                responses.forEach((name, response) -> parseOrMiss(name, () -> parser.parse(name, response.get()))
+                        .ifPresent(value -> values.put(name, value)));
             }
             return values;
         });
@@ -369,8 +438,7 @@ public final class RedisCache implements WatermarkStore {
         Query query = pipeline -> {
             Response<Long> ttl = pipeline.pttl(watermarkKey(shard));
             Response<List<String>> fields = pipeline.hmget(key(member), "v", "d");
-            return () -> Optional.ofNullable(toDocument(member, fields.get()))
-                    .map(document -> new Cached(document, stalenessMillis(ttl.get())));
+            return () -> parseOrMiss(key(member), () -> toCached(toDocument(member, fields.get()), ttl.get()));
         };
         return (ignoreBreaker ? readAll(List.of(query), true).get(0) : batcher.read(query)).orElse(null);
     }

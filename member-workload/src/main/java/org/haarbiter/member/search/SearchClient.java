@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -12,9 +13,11 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.function.LongConsumer;
 import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.ratelimit.LogThrottle;
 import org.haarbiter.member.breaker.Breaker;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Shard;
@@ -27,12 +30,15 @@ import org.haarbiter.member.ratelimit.CallerContext;
 import org.haarbiter.member.settings.MemberSettings;
 import org.haarbiter.member.settings.TrafficRules.Caller;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Queries the cluster that the arbiter's DNS names resolve to. Each class of callers may have its own name, which
  * isolates its traffic. Thread-safe.
  */
 public final class SearchClient {
+    private static final Logger LOG = LoggerFactory.getLogger(SearchClient.class);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final long RESPONSE_TIMEOUT_NANOS = 2_000_000_000L;
     private static final int NOT_FOUND = 404;
@@ -50,6 +56,8 @@ public final class SearchClient {
     private final Map<BreakerKey, Breaker> breakers = new ConcurrentHashMap<>();
 
     private final RemoteReadCounter remoteReads;
+    private final LongConsumer republisher;
+    private final LogThrottle<String> malformedLog = new LogThrottle<>(Duration.ofSeconds(10));
 
     /**
      * A member in the index.
@@ -78,8 +86,13 @@ public final class SearchClient {
         T run(HostPort node, long deadlineNanos) throws HttpClientException;
     }
 
-    /** Creates the search client; opens no connection yet. */
-    public SearchClient(MemberSettings settings, MemberSettings.Search search) {
+    /**
+     * Creates the search client; opens no connection yet.
+     *
+     * @param republisher asynchronously copies a member from its primary to the derived stores
+     */
+    public SearchClient(MemberSettings settings, MemberSettings.Search search, LongConsumer republisher) {
+        this.republisher = republisher;
         this.search = search;
         this.remoteReads = new RemoteReadCounter(settings.reads(), "search");
         this.resolver = new DnsResolver(settings.access().dns());
@@ -132,12 +145,12 @@ public final class SearchClient {
         return client.request(node, "GET", SearchCluster.generationPath(search.index()), "", deadline);
     }
 
-    /** Reads the shard's watermark and then the member from one cluster, in real time; null if either is missing. */
+    /** Reads the shard's watermark and then the member from one cluster, in real time; null on a miss. */
     public @Nullable Indexed get(String member, Shard shard, boolean ignoreBreaker) throws DerivedStoreException {
         String watermark =
                 "/" + SearchCluster.WATERMARK_INDEX + "/_source/" + SearchCluster.watermarkId(search.index(), shard);
         try {
-            return execute(Purpose.ofRead(ignoreBreaker), (node, deadline) -> {
+            Indexed indexed = execute(Purpose.ofRead(ignoreBreaker), (node, deadline) -> {
                 JsonNode mark = client.request(node, "GET", watermark, "", deadline);
                 JsonNode found = client.request(node, "GET", "/" + search.index() + "/_source/" + member, "", deadline);
                 // The watermark says nothing about an index that has been restored or recreated since.
@@ -146,15 +159,39 @@ public final class SearchClient {
                 long synced = mark.path("generation").asText().equals(generation)
                         ? mark.path("synced_millis").asLong()
                         : 0;
-                return new Indexed(
-                        new MemberDocument(member, found.path("version").asLong(), found.toString()), synced);
+                return new Indexed(toDocument(member, found), synced);
             });
+            return check(indexed.document()) ? indexed : null;
         } catch (DerivedStoreException e) {
             if (e.getCause() instanceof HttpClientException cause && cause.status() == NOT_FOUND) {
                 return null;
             }
             throw e;
         }
+    }
+
+    private static MemberDocument toDocument(String id, JsonNode source) {
+        return new MemberDocument(id, source.path("version").asLong(), source.toString());
+    }
+
+    /** Returns whether a document is well-formed. If not, logs it and has it replaced; both are throttled. */
+    private boolean check(MemberDocument document) {
+        if (document.isWellFormed()) {
+            return true;
+        }
+        if (malformedLog.tryAcquire(document.id(), System.nanoTime()).isPresent()) {
+            LOG.warn(
+                    "document {} of index {} is skipped, because it is not that member's JSON document; if this"
+                            + " recurs, run 'member audit --repair', or delete the document if it is no member's",
+                    document.id(),
+                    search.index());
+            try {
+                republisher.accept(Long.parseLong(document.id()));
+            } catch (NumberFormatException e) {
+                LOG.debug("{} is not a member ID, so nothing can replace the document", document.id(), e);
+            }
+        }
+        return false;
     }
 
     /** The members that are indexed with an account. There can be several while it is being rebound. */
@@ -182,7 +219,11 @@ public final class SearchClient {
                 (node, deadline) ->
                         client.request(node, "POST", "/" + search.index() + "/_search", query.toString(), deadline));
         List<JsonNode> members = new ArrayList<>();
-        response.path("hits").path("hits").forEach(hit -> members.add(hit.path("_source")));
+        for (JsonNode hit : response.path("hits").path("hits")) {
+            if (check(toDocument(hit.path("_id").asText(), hit.path("_source")))) {
+                members.add(hit.path("_source"));
+            }
+        }
         // Sort here, to spare the nodes.
         members.sort(Comparator.comparingLong(member -> member.path("member").asLong()));
         return members;

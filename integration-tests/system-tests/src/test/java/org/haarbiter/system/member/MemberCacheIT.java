@@ -15,6 +15,7 @@ import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
 import org.haarbiter.member.derived.MemberDocument;
@@ -141,7 +142,7 @@ class MemberCacheIT {
         while (!pending.isEmpty() && pending.element().due() <= now) {
             DelayedUpdate next = pending.remove();
             outOfOrder += next.version() < version(next.member(), next.due()) ? 1 : 0;
-            due.add(new MemberDocument(Integer.toString(next.member()), next.version(), "{}"));
+            due.add(MemberDocument.of(new MemberProfile(next.member(), next.version(), List.of())));
         }
         Object unused = withRetries(() -> {
             cache.put(due);

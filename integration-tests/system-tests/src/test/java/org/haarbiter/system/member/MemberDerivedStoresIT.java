@@ -211,8 +211,8 @@ class MemberDerivedStoresIT {
         }
         await("a late fill has no freshness, and an old message creates no entry")
                 .untilAsserted(() -> {
-                    cache().put(List.of(new MemberDocument("2", 1, "{}")));
-                    cache().replay(List.of(new MemberDocument("99", 1, "{}")));
+                    cache().put(List.of(document(2)));
+                    cache().replay(List.of(document(99)));
                     assertThat(requireNonNull(cached(2)).stalenessMillis()).isEqualTo(Long.MAX_VALUE);
                     assertThat(cached(99)).isNull();
                 });
@@ -235,6 +235,17 @@ class MemberDerivedStoresIT {
             connection.commit();
         }
         await("the old version is dropped").until(() -> cached(3) == null);
+    }
+
+    @Test
+    void foreignValueDoesNotBlockTheWatermark() throws Exception {
+        open(CACHE);
+        try (Jedis root = redis.connect(TestAccount.ROOT)) {
+            root.set("member:5", "foreign");
+            change(5);
+            startRelay(Map.of());
+            await("a tombstone replaces the value").until(() -> "2".equals(root.hget("member:5", "v")));
+        }
     }
 
     @Test
@@ -278,10 +289,10 @@ class MemberDerivedStoresIT {
     void newRestoredAndAutoCreatedIndicesAreBackfilledWithoutStream() throws Exception {
         openEmptyIndex();
         search("PUT", "/_snapshot/backup", "{\"type\": \"fs\", \"settings\": {\"location\": \"backup\"}}");
-        search("PUT", "/members-1/_doc/50", "{\"member\": \"50\", \"version\": 1}");
+        search("PUT", "/members-1/_doc/50", document(50).body());
         search("PUT", "/_snapshot/backup/old?wait_for_completion=true", "{\"indices\": \"members-1\"}");
         SearchClient client =
-                new SearchClient(settings, requireNonNull(settings.stores().search()));
+                new SearchClient(settings, requireNonNull(settings.stores().search()), member -> {});
         Callable<Long> synced =
                 () -> requireNonNull(client.get("50", shard(), false)).syncedMillis();
         OutboxRelay relay = startRelay(Map.of());
@@ -297,7 +308,7 @@ class MemberDerivedStoresIT {
 
         search("PUT", "/_cluster/settings", "{\"transient\": {\"action.auto_create_index\": true}}");
         search("DELETE", "/members-1", "");
-        search("PUT", "/members-1/_doc/50", "{\"member\": \"50\", \"version\": 1}");
+        search("PUT", "/members-1/_doc/50", document(50).body());
         search("PUT", "/_cluster/settings", "{\"transient\": {\"action.auto_create_index\": null}}");
         await("the auto-created index is filled").until(() -> indexed() == MEMBERS);
         assertThat(search("GET", "/members/_mapping", "").findValuesAsText("dynamic"))
@@ -319,7 +330,7 @@ class MemberDerivedStoresIT {
         }
         mysql.executeAsRoot("UPDATE member_0.outbox SET at=NOW() - INTERVAL 1 MINUTE WHERE member_id=" + MEMBERS);
         SearchClient client =
-                new SearchClient(settings, requireNonNull(settings.stores().search()));
+                new SearchClient(settings, requireNonNull(settings.stores().search()), member -> {});
         // As a plain sink, the cluster gets no backfill, so only the outbox can deliver the member.
         Map<String, ChangeSink> cluster = Map.copyOf(stores.all());
         stores = register(new DerivedStores(MemberSettings.read(config(""))));
@@ -327,8 +338,8 @@ class MemberDerivedStoresIT {
         startRelay(cluster);
 
         await("search finds the account")
-                .until(() -> client.candidates("test", account), List.of((long) MEMBERS)::equals);
-        assertThat(client.findByPlatform("test", "crm", 10))
+                .until(() -> client.candidates(account, true), List.of((long) MEMBERS)::equals);
+        assertThat(client.findByPlatform("crm", 10))
                 .extracting(member -> member.path("version").asLong())
                 .containsExactly(7L);
         await("the outbox is drained")
@@ -337,10 +348,31 @@ class MemberDerivedStoresIT {
     }
 
     @Test
+    void malformedSearchDocumentIsSkippedAndReplaced() throws Exception {
+        openEmptyIndex();
+        OutboxRelay relay = startRelay(Map.of());
+        await("the index is filled").until(() -> indexed() == MEMBERS);
+        String malformed = "{\"version\": 1, \"accounts\": [{\"platform\": \"foreign\"}]}";
+        search("PUT", "/members-1/_doc/60?version=1&version_type=external_gte", malformed);
+        search("PUT", "/members-1/_doc/no-member?refresh=true", malformed);
+        MemberSettings.Search index = requireNonNull(settings.stores().search());
+        List<Long> republished = new ArrayList<>();
+        SearchClient client = new SearchClient(settings, index, republished::add);
+
+        assertThat(await("a search").until(() -> client.findByPlatform("foreign", 10), found -> true))
+                .isEmpty();
+        assertThat(republished).containsOnly(60L);
+        await("a read misses").until(() -> client.get("60", shard(), true) == null);
+        SearchClient repairing = new SearchClient(settings, index, relay::onChanged);
+        await("the document is replaced")
+                .until(() -> requireNonNull(repairing.get("60", shard(), true)).document(), document(60)::equals);
+    }
+
+    @Test
     void checkpointIsCompleteOnlyAfterBackfill() throws Exception {
         openEmptyIndex();
         MessageStream stream = new MessageStream();
-        stream.append("app-1", "50", "{\"member\": \"50\", \"version\": 1}");
+        stream.append("app-1", "50", document(50).body());
         ConsumerService consumers = startConsumer(stream);
         await("the first checkpoint").until(() -> checkpoint("app-1").equals("1 of 1"));
         assertThat(indexed()).isEqualTo(MEMBERS);
@@ -579,9 +611,12 @@ class MemberDerivedStoresIT {
         return cache().get(Integer.toString(member), shard(), false);
     }
 
+    private static MemberDocument document(int member) {
+        return MemberDocument.of(new MemberProfile(member, 1, List.of()));
+    }
+
     private void fillCache(int member) {
-        await("the member is cached")
-                .untilAsserted(() -> cache().put(List.of(new MemberDocument(Integer.toString(member), 1, "{}"))));
+        await("the member is cached").untilAsserted(() -> cache().put(List.of(document(member))));
         awaitStaleness(member, millis -> millis < 1_000);
     }
 

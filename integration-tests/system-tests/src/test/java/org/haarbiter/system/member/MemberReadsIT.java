@@ -1,6 +1,7 @@
 package org.haarbiter.system.member;
 
 import static java.util.Collections.frequency;
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -27,6 +28,7 @@ import org.haarbiter.testkit.Polling;
 import org.haarbiter.testkit.RedisServer;
 import org.haarbiter.testkit.ServerSpec;
 import org.haarbiter.testkit.SqlServer;
+import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.cluster.Checkout;
 import org.haarbiter.testkit.cluster.UnmanagedMemberStack;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
  * Reads by ID and by account while real servers are slow, stuck or down. Groups {@code a} and {@code b} share their
@@ -147,8 +151,8 @@ class MemberReadsIT {
             write("DELETE", "/members/" + former + account, "unbinding");
             long unboundNanos = System.nanoTime();
             write("PUT", "/members/" + next + account, "second-binding");
-            assertThat(get(account).body()).contains(next);
-            assertThat(get(account, MAX_STALENESS, "0").body()).contains(next);
+            assertThat(answer(account)).contains(next);
+            assertThat(answer(account, MAX_STALENESS, "0")).contains(next);
             assertThat(get("/members/" + next, "Min-Version", "2").body()).contains("rebound");
             await("the bound has passed").until(() -> {
                 long age = (System.nanoTime() - unboundNanos) / 1_000_000;
@@ -169,7 +173,7 @@ class MemberReadsIT {
             mysql.get(1).executeAsRoot("START REPLICA SQL_THREAD");
         }
         await("the cache is used again").until(() -> source(get(account)).equals("cache"));
-        assertThat(get(account).body()).contains(next);
+        assertThat(answer(account)).contains(next);
         mysql.get(0)
                 .executeAsRoot(
                         "UPDATE member_a_0.owner SET settled=2 WHERE platform='rebound'",
@@ -205,6 +209,40 @@ class MemberReadsIT {
         serve(PRIMARIES + UnmanagedMemberStack.CACHE);
         awaitAllFrom("cache");
         assertReadsSurviveLossOfGroup();
+    }
+
+    @Test
+    void foreignCacheValuesAreMissesAndAreReplaced() throws Exception {
+        serve(PRIMARIES + UnmanagedMemberStack.CACHE);
+        String path = "/accounts/login/user-0";
+        String id = requireNonNull(expected.get(path));
+        String account = "account:login:user-0";
+        String member = "member:" + id;
+        await("the account is cached").until(() -> source(get(path)).equals("cache"));
+        try (Jedis root = redis.connect(TestAccount.ROOT)) {
+            String hint = root.get(account);
+            Map<String, String> entry = root.hgetAll(member);
+            String body = requireNonNull(entry.get("d"));
+            for (String corruption : List.of(
+                    "redis.call('SET', KEYS[1], 'foreign')",
+                    "redis.call('SET', KEYS[1], 'member:99999999999999999999 foreign')",
+                    "redis.call('DEL', KEYS[1]) redis.call('LPUSH', KEYS[1], 'foreign')",
+                    "redis.call('SET', KEYS[2], 'foreign')",
+                    "redis.call('HSET', KEYS[2], 'v', 'not a number')",
+                    "redis.call('HDEL', KEYS[2], 'v')",
+                    "redis.call('HSET', KEYS[2], 'v', '999', 'd', 'foreign')",
+                    "redis.call('HSET', KEYS[2], 'd', string.sub(redis.call('HGET', KEYS[2], 'd'), 1, -2))")) {
+                root.eval(corruption, 2, account, member);
+                await("the value is replaced after " + corruption)
+                        .ignoreExceptionsInstanceOf(JedisDataException.class)
+                        .until(() -> {
+                            assertThat(answer(path)).as(corruption).isEqualTo("{\"member\":\"" + id + "\"}");
+                            assertThat(answer("/members/" + id)).as(corruption).isEqualTo(body);
+                            return hint.equals(root.get(account)) && entry.equals(root.hgetAll(member));
+                        });
+            }
+        }
+        assertThat(workDir.resolve("member-serve.log")).content().contains("has a foreign or corrupt value for ");
     }
 
     @Test
@@ -337,6 +375,13 @@ class MemberReadsIT {
                 .until(() -> send(method, path, "Idempotency-Key", key), response -> response.statusCode() == 200)
                 .body()
                 .split("\"", -1)[3];
+    }
+
+    /** Repeats a read while it gets 503, and returns the body. */
+    private String answer(String path, String... headers) {
+        return await("GET " + path)
+                .until(() -> get(path, headers), response -> response.statusCode() != 503)
+                .body();
     }
 
     private HttpResponse<String> get(String path, String... headers) throws Exception {
