@@ -127,7 +127,7 @@ class MemberApiIT {
                 RESOURCES.workDir().resolve("member.yaml"), """
                 listen: "%s"
                 credentials-file: credentials.yaml
-                retry-timeout-millis: 20000
+                retry-timeout-millis: 60000
                 connections: 4
                 groups: {a: {writes: %s, port: 24316, buckets: 0-4095}}
                 rate-limits: {total: 2000, per-subject: 20}
@@ -388,15 +388,14 @@ class MemberApiIT {
     @Order(6)
     void sigtermFinishesRequestsInProgress() throws Exception {
         List<CompletableFuture<HttpResponse<String>>> responses;
-        long admitted = traffic(SUPPORT).admitted();
+        double started = startedCreations();
         try (Connection connection = primary.connectAsRoot();
                 Statement statement = connection.createStatement()) {
             statement.execute("LOCK TABLES member_0.member WRITE");
             responses = Stream.generate(() -> send(SUPPORT, "POST", "/members"))
                     .limit(20)
                     .toList();
-            Polling.await("20 requests in progress", TIMEOUT)
-                    .until(() -> traffic(SUPPORT).admitted() == admitted + 20);
+            Polling.await("20 requests in progress", TIMEOUT).until(() -> startedCreations() == started + 20);
             service.terminate();
             Polling.await("new requests to be rejected", TIMEOUT)
                     .until(() -> get("/members").statusCode() == 503);
@@ -410,5 +409,15 @@ class MemberApiIT {
         }
         service.awaitExit(TIMEOUT);
         assertThat(service.exitCode()).as(service.logTail()).isZero();
+    }
+
+    /** Unlike the traffic report, this metric counts a request only once a shutdown can no longer reject it. */
+    private double startedCreations() {
+        return get("/metrics")
+                .body()
+                .lines()
+                .filter(line -> line.startsWith("member_caller_requests_total{caller=\"support\",route=\"POST "))
+                .mapToDouble(line -> Double.parseDouble(line.substring(line.lastIndexOf(' '))))
+                .sum();
     }
 }

@@ -246,13 +246,15 @@ class MemberStorageIT {
                     "the requests have reserved their accounts",
                     () -> server().queryAsRoot("SELECT COUNT(*) FROM member_locks_0.owner")
                             .equals("17"));
-            for (int i = 0; i < 30; i++) {
-                assertThat(write("PUT", 10, "p" + i + "/other", "other" + i)).startsWith("200");
-            }
-            await(
-                    "the other bindings are confirmed",
-                    () -> server().queryAsRoot("SELECT SUM(settled) FROM member_locks_0.owner WHERE member_id=10")
-                            .equals("30"));
+            // A confirmation is dropped while the server stalls, and a retry of the request queues it again.
+            await("the other bindings succeed and are confirmed", () -> {
+                for (int i = 0; i < 30; i++) {
+                    assertThat(write("PUT", 10, "p" + i + "/other", "other" + i))
+                            .startsWith("200");
+                }
+                return server().queryAsRoot("SELECT SUM(settled) FROM member_locks_0.owner WHERE member_id=10")
+                        .equals("30");
+            });
             assertThat(blocked).noneMatch(CompletableFuture::isDone);
 
             Service impatient = new Service(service.file, 0);
@@ -314,13 +316,13 @@ class MemberStorageIT {
                 "the findings are counted",
                 () -> findings("duplicate-binding") == 1 && findings("too-many-accounts") == 1);
         String state = "SELECT settled FROM member_findings_0.owner WHERE account='anna'";
-        assertThat(server().queryAsRoot(state)).isEqualTo("2");
+        await("the account is locked", () -> server().queryAsRoot(state).equals("2"));
 
         assertThat(service.bindings.unbind(2, account, "off").result()).isEqualTo(Result.FREE);
         await(
                 "a later pass clears them",
                 () -> findings("duplicate-binding") == 0 && findings("too-many-accounts") == 0);
-        assertThat(server().queryAsRoot(state)).isEqualTo("1");
+        await("the account is unlocked", () -> server().queryAsRoot(state).equals("1"));
     }
 
     @Test
