@@ -119,10 +119,11 @@ final class LegacyScanner {
         List<MigrationFinding> differences = new MemberComparator(context)
                 .confirmDifferences(state, MemberComparator.unequal(ids, known, context.shards.read(ids)));
         if (!differences.isEmpty()) {
-            throw new MigrationException("The legacy database differs from the shards for the members "
-                    + differences.stream().map(MigrationFinding::member).toList()
-                    + ", usually because another application has written to it. Give them the shards' versions and"
-                    + " accounts there, or delete those that the shards lack. Then run 'member migrate resume'.");
+            throw new MigrationException(
+                    "The legacy database differs from the shards for the members "
+                            + differences.stream().map(MigrationFinding::member).toList()
+                            + ", because another application has written to it or a constraint rejects a change. Give them the"
+                            + " shards' versions and accounts there, or delete those that the shards lack. Then run 'member migrate resume'.");
         }
         return ids.size();
     }

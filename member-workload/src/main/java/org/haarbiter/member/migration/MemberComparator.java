@@ -60,7 +60,12 @@ final class MemberComparator {
         }
         MigrationDatabase authority = context.protocol.authority(state);
         List<MemberProfile> expected = authority.read(suspects);
-        context.protocol.drainCompletely(state);
+        if (state.phase().legacyDecides()) {
+            context.protocol.drainCompletely(state);
+        } else {
+            // Under load, a unique index may reject a recent change in each pass. A suspect's own change precedes both.
+            boolean unused = context.protocol.drain(state);
+        }
         List<Long> mismatches = state.phase().legacyDecides()
                 ? mismatches(suspects, expected)
                 : unequal(suspects, expected, context.legacy.read(suspects));

@@ -101,8 +101,7 @@ public final class MigrationRouter implements MemberWriter, AutoCloseable {
                 continue;
             }
             try {
-                T result =
-                        state.phase() == MigrationPhase.COMPLETE ? runDirectly(request, writer) : request.run(writer);
+                T result = state.phase() == MigrationPhase.COMPLETE ? runDirectly(request, state) : request.run(writer);
                 logEntry.apply(result).ifPresent(entry -> mirror.onDecided(state, entry));
                 return result;
             } catch (StaleEpochException e) {
@@ -111,12 +110,21 @@ public final class MigrationRouter implements MemberWriter, AutoCloseable {
         }
     }
 
-    /** After a rollback, direct writes stay fenced until the command that completes the migration again has finished. */
-    private <T> T runDirectly(Request<T> request, MemberWriter logged) throws ShardException {
+    /**
+     * After a rollback, direct writes stay fenced until the command that completes the migration again has finished.
+     * Meanwhile requests are logged with the next epoch: the shards remain the authority in it, and an interrupted
+     * {@code back} may already have raised their fences to it.
+     */
+    private <T> T runDirectly(Request<T> request, MigrationState state) throws ShardException {
         try {
             return request.run(direct);
-        } catch (StaleEpochException e) {
-            return request.run(logged);
+        } catch (StaleEpochException fenced) {
+            try {
+                return request.run(context.shards.writer(state.epoch() + 1));
+            } catch (StaleEpochException dropped) {
+                // The command may have finished between the two attempts.
+                return request.run(direct);
+            }
         }
     }
 

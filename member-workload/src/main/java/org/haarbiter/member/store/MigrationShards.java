@@ -57,7 +57,6 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
     private static final Logger LOG = LoggerFactory.getLogger(MigrationShards.class);
     private static final int ER_NO_SUCH_TABLE = 1146;
     private static final String SELECT_FENCE = "SELECT epoch FROM {}.migration_fence";
-    private static final String RAISE_FENCE = "UPDATE {}.migration_fence SET epoch=GREATEST(epoch, ?)";
     private static final int THREADS = 4;
     private static final int BATCH_SIZE = 500;
 
@@ -95,7 +94,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     /** Creates the migration's tables in every shard, if they are missing. */
     public void createTables() throws ShardException {
-        executeEverywhere(script("migration-shard.sql"));
+        reopen(0);
     }
 
     /** Allows direct writes and drops those tables, unless a later epoch has reopened them. Logged writes then fail. */
@@ -113,8 +112,7 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     @Override
     public void reopen(long epoch) throws ShardException {
-        changeSchemas(
-                (connection, shard) -> update(connection, shard, script("migration-shard.sql") + RAISE_FENCE, epoch));
+        changeSchemas((connection, shard) -> update(connection, shard, script("migration-shard.sql"), epoch));
     }
 
     /**
@@ -149,10 +147,13 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
                                 "another command is changing shard " + shard, "HY000", ShardSql.ER_LOCK_WAIT_TIMEOUT);
                     }
                     try {
+                        // All later statements on a table queue behind DDL that waits for its metadata lock.
+                        ShardSql.run(connection, "SET SESSION lock_wait_timeout=1");
                         change.run(connection, shard);
                         return List.of();
                     } finally {
-                        int unusedCount = update(connection, shard, "DO RELEASE_LOCK('{}')");
+                        int unusedCount = update(
+                                connection, shard, "SET SESSION lock_wait_timeout=DEFAULT; DO RELEASE_LOCK('{}')");
                     }
                 }));
     }
@@ -167,12 +168,8 @@ public final class MigrationShards implements MigrationDatabase.Sharded, AutoClo
 
     @Override
     public void fence(long epoch) throws ShardException {
-        executeEverywhere(RAISE_FENCE, epoch);
-    }
-
-    private void executeEverywhere(String sql, Object... values) throws ShardException {
-        Object unused =
-                inParallel(shards.shards(), shard -> Collections.singletonList(executor.update(shard, sql, values)));
+        String sql = "UPDATE {}.migration_fence SET epoch=GREATEST(epoch, ?)";
+        Object unused = inParallel(shards.shards(), shard -> List.of(executor.update(shard, sql, epoch)));
     }
 
     @Override

@@ -3,7 +3,6 @@
 CREATE TABLE IF NOT EXISTS {}.migration_fence (
   id TINYINT NOT NULL PRIMARY KEY,
   epoch BIGINT NOT NULL) COLLATE utf8mb4_bin;
-INSERT IGNORE INTO {}.migration_fence VALUES (1, 0);
 -- The change log: requests that the legacy database does not have yet. See LoggedRequest.
 CREATE TABLE IF NOT EXISTS {}.migration_log (
   member_id BIGINT NOT NULL,
@@ -21,3 +20,5 @@ CREATE TABLE IF NOT EXISTS {}.migration_claim (
   bound BOOLEAN NOT NULL,
   term BIGINT NOT NULL,
   PRIMARY KEY (platform, account, member_id)) COLLATE utf8mb4_bin;
+-- The row must never exist with a lower epoch, which would admit a frozen writer of an earlier term.
+INSERT INTO {}.migration_fence VALUES (1, ?) ON DUPLICATE KEY UPDATE epoch=GREATEST(epoch, VALUES(epoch));

@@ -339,7 +339,7 @@ class MemberDerivedStoresIT {
 
         await("search finds the account")
                 .until(() -> client.candidates(account, true), List.of((long) MEMBERS)::equals);
-        assertThat(client.findByPlatform("crm", 10))
+        assertThat(await("a search").until(() -> client.findByPlatform("crm", 10), found -> true))
                 .extracting(member -> member.path("version").asLong())
                 .containsExactly(7L);
         await("the outbox is drained")

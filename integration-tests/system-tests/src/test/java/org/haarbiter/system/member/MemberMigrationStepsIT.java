@@ -14,6 +14,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
 import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
@@ -39,6 +41,7 @@ import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.Bindings.Result;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.MemberWriter;
+import org.haarbiter.member.core.Shard;
 import org.haarbiter.member.core.ShardException;
 import org.haarbiter.member.derived.DerivedStoreException;
 import org.haarbiter.member.derived.DerivedStores;
@@ -507,6 +510,7 @@ class MemberMigrationStepsIT {
                 assertThatThrownBy(() -> killed.dropTables(complete.epoch())).isInstanceOf(StaleEpochException.class);
             }
             assertRejected("back");
+            assertFenceYieldsToOpenTransaction(complete.epoch() + 1);
             assertThat(plain.members().create(6_080, "plain")).isOne();
             Path smallPages = Files.writeString(
                     config.resolveSibling("small-pages.yaml"),
@@ -559,6 +563,11 @@ class MemberMigrationStepsIT {
                 .until(() -> shards.migrationMetadata().instances().stream()
                         .anyMatch(instance -> instance.epoch() == complete.epoch()));
         write("PUT /members/6079/accounts/mail/logged", 200);
+        try (MigrationShards killed = shards.openMigrationShards()) {
+            // As if a 'back' had then been killed before it changed the state.
+            killed.reopen(complete.epoch() + 1);
+        }
+        write("PUT /members/6078/accounts/mail/reopened", 200);
 
         migrate("back", "next --complete");
 
@@ -566,6 +575,30 @@ class MemberMigrationStepsIT {
             assertThat(plain.members().create(6_082, "plain")).isOne();
         }
         write("PUT /members/6082/accounts/mail/again", 200);
+    }
+
+    /** A backup holds such a transaction for hours, and every request would queue behind a waiting ALTER TABLE. */
+    private void assertFenceYieldsToOpenTransaction(long epoch) throws Exception {
+        String url = "jdbc:mysql://" + mysql.address() + "/?allowPublicKeyRetrieval=true";
+        try (Connection backup = DriverManager.getConnection(url, "member", "secret-legacy");
+                Statement statement = backup.createStatement();
+                ShardStore impatient = new ShardStore(settings, 100);
+                MigrationShards command = impatient.openMigrationShards()) {
+            backup.setAutoCommit(false);
+            for (Shard shard : settings.shards().shards()) {
+                statement.execute("SELECT 1 FROM " + shard.schema() + ".member LIMIT 1");
+            }
+
+            assertThatThrownBy(() -> command.fenceDirectWrites(epoch)).isInstanceOf(ShardException.class);
+
+            write("PUT /members/70/accounts/mail/during-backup", 200);
+            Polling.await("no ALTER TABLE is waiting", TIMEOUT).until(() -> {
+                try (ResultSet rows = statement.executeQuery(
+                        "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'ALTER%'")) {
+                    return !rows.next();
+                }
+            });
+        }
     }
 
     private void assertPhase(MigrationPhase phase) throws ShardException {

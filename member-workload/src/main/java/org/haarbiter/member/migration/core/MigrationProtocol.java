@@ -63,12 +63,19 @@ public final class MigrationProtocol {
 
     /** Mirrors every entry that was logged before this call; returns false if the mirror rejected some. */
     public boolean drain(MigrationState state) throws ShardException {
+        return drain(state, 0, Long.MAX_VALUE);
+    }
+
+    private boolean drain(MigrationState state, long afterMember, long lastMember) throws ShardException {
         // A unique index rejects an account's new member until the first pass has mirrored the former one.
         for (int pass = 0; pass < 2; pass++) {
             boolean complete = true;
             List<LoggedRequest> page = authority(state).pending(null);
             while (!page.isEmpty()) {
-                complete &= mirror(state, page);
+                List<LoggedRequest> inRange = page.stream()
+                        .filter(request -> request.member() > afterMember && request.member() <= lastMember)
+                        .toList();
+                complete &= inRange.isEmpty() || mirror(state, inRange);
                 page = authority(state).pending(page.get(page.size() - 1));
             }
             if (complete) {
@@ -107,8 +114,9 @@ public final class MigrationProtocol {
                 .map(MemberProfile::id)
                 .toList();
         shards.logAgain(state.epoch(), after, last, newer);
-        // An account's former member may be in a later range. The authority does not pass until the log is empty.
-        boolean unused = drain(state);
+        // An account's former member may be in a later range, so only the last range retries the earlier ones.
+        // The authority does not pass until the log is empty.
+        boolean unused = drain(state, last == Long.MAX_VALUE ? 0 : after, last);
         return members.size();
     }
 
