@@ -36,6 +36,7 @@
     <protobuf.version>4.36.1</protobuf.version>
     <jackson.version>2.22.4</jackson.version>
     <flyway.version>13.13.0</flyway.version>
+    <opentelemetry.version>1.68.0</opentelemetry.version>
     <slf4j.version>2.0.20</slf4j.version>
     <simpleclient.version>0.16.0</simpleclient.version>
     <errorprone.version>2.42.0</errorprone.version>
@@ -124,10 +125,6 @@
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>io.github.aliyunmq</groupId><artifactId>rocketmq-logback-classic</artifactId><version>1.0.1</version>
-        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-      </dependency>
-      <dependency>
         <groupId>com.alibaba.fastjson2</groupId><artifactId>fastjson2</artifactId><version>2.0.64</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
@@ -152,15 +149,19 @@
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-api</artifactId><version>1.44.1</version>
+        <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-api</artifactId><version>${opentelemetry.version}</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-context</artifactId><version>1.44.1</version>
+        <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-context</artifactId><version>${opentelemetry.version}</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
-        <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-api-incubator</artifactId><version>1.44.1-alpha</version>
+        <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-common</artifactId><version>${opentelemetry.version}</version>
+        <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+      </dependency>
+      <dependency>
+        <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-api-incubator</artifactId><version>${opentelemetry.version}-alpha</version>
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency>
@@ -214,7 +215,7 @@
         <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
       </dependency>
       <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.0</version></dependency>
-      <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.6</version></dependency>
+      <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.7</version></dependency>
       <dependency><groupId>org.awaitility</groupId><artifactId>awaitility</artifactId><version>4.3.0</version></dependency>
       <dependency><groupId>com.tngtech.archunit</groupId><artifactId>archunit-junit5</artifactId><version>1.5.0</version></dependency>
     </dependencies>
@@ -404,8 +405,12 @@
                     <exclude>com.mysql:mysql-connector-j:[,9.3.0)</exclude>
                     <exclude>commons-io:commons-io:[,2.14.0)</exclude>
                     <exclude>dnsjava:dnsjava:[,3.6.0)</exclude>
+                    <!-- Contains a relocated copy of logback 1.3.5. -->
+                    <exclude>io.github.aliyunmq:rocketmq-logback-classic</exclude>
                     <exclude>io.netty:*:[,${netty.version})</exclude>
+                    <exclude>io.opentelemetry:opentelemetry-api:[,1.62.0)</exclude>
                     <exclude>org.apache.commons:commons-lang3:[,3.18.0)</exclude>
+                    <exclude>org.assertj:assertj-core:[,3.27.7)</exclude>
                   </excludes>
                 </bannedDependencies>
               </rules>

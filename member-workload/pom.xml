@@ -34,8 +34,7 @@
     <dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-client</artifactId></dependency>
     <dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-remoting</artifactId></dependency>
     <dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-common</artifactId></dependency>
-    <dependency><groupId>io.github.aliyunmq</groupId><artifactId>rocketmq-slf4j-api</artifactId><scope>runtime</scope></dependency>
-    <dependency><groupId>io.github.aliyunmq</groupId><artifactId>rocketmq-logback-classic</artifactId><scope>runtime</scope></dependency>
+    <dependency><groupId>io.github.aliyunmq</groupId><artifactId>rocketmq-slf4j-api</artifactId></dependency>
     <dependency><groupId>com.alibaba.fastjson2</groupId><artifactId>fastjson2</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>com.google.guava</groupId><artifactId>guava</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>org.apache.commons</groupId><artifactId>commons-lang3</artifactId><scope>runtime</scope></dependency>
@@ -44,6 +43,7 @@
     <dependency><groupId>commons-logging</groupId><artifactId>commons-logging</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-api</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-context</artifactId><scope>runtime</scope></dependency>
+    <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-common</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.opentelemetry</groupId><artifactId>opentelemetry-api-incubator</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>com.alibaba.csp</groupId><artifactId>sentinel-core</artifactId></dependency>
     <dependency><groupId>com.alibaba.csp</groupId><artifactId>sentinel-parameter-flow-control</artifactId></dependency>
