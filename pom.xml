@@ -47,12 +47,12 @@
     <package.main>${project.artifactId}</package.main>
     <package.command>${project.artifactId}</package.command>
     <package.command-directory>sbin</package.command-directory>
-    <package.architecture>all</package.architecture>
     <!-- Further files of scripts and conf: patterns. -->
     <package.tool>none</package.tool>
     <package.second-tool>none</package.second-tool>
     <package.samples>none</package.samples>
     <package.more-samples>none</package.more-samples>
+    <package.rpm-requires>coreutils</package.rpm-requires>
     <package.tree>${project.build.directory}/${package.name}-${package.version}/${package.name}-${package.version}</package.tree>
   </properties>
 
@@ -294,6 +294,15 @@
                 <tarLongFileMode>posix</tarLongFileMode>
               </configuration>
             </execution>
+            <execution>
+              <id>rpm-root</id><phase>package</phase><goals><goal>single</goal></goals>
+              <configuration>
+                <descriptors><descriptor>${maven.multiModuleProjectDirectory}/scripts/packages/rpm-root.xml</descriptor></descriptors>
+                <finalName>rpm-root</finalName>
+                <appendAssemblyId>false</appendAssemblyId>
+                <attach>false</attach>
+              </configuration>
+            </execution>
           </executions>
         </plugin>
         <plugin>
@@ -302,7 +311,7 @@
             <execution>
               <id>deb</id><phase>package</phase><goals><goal>jdeb</goal></goals>
               <configuration>
-                <deb>${project.build.directory}/${package.name}_${package.version}_${package.architecture}.deb</deb>
+                <deb>${project.build.directory}/${package.name}_${package.version}_all.deb</deb>
                 <controlDir>${project.basedir}/src/packages/control</controlDir>
                 <attach>false</attach>
                 <snapshotExpand>false</snapshotExpand>
@@ -360,6 +369,93 @@
                   <mapper><type>perm</type><user>root</user><group>root</group><filemode>777</filemode></mapper>
                 </data>
                 </dataSet>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
+          <groupId>de.dentrassi.maven</groupId><artifactId>rpm</artifactId><version>1.13.0</version>
+          <executions>
+            <execution>
+              <id>rpm</id><phase>package</phase><goals><goal>rpm</goal></goals>
+              <configuration>
+                <packageName>${package.name}</packageName>
+                <outputFileName>${package.name}-${package.version}-1.noarch.rpm</outputFileName>
+                <description>Automatic failover for MySQL, MariaDB, Redis and Elasticsearch. See /usr/share/doc/${package.name}/how-to/install.md.</description>
+                <license>Apache-2.0</license>
+                <evalHostname>false</evalHostname>
+                <skipSigning>true</skipSigning>
+                <attach>false</attach>
+                <requires>
+                  <require><name>(java-17-headless or java-21-headless or java-25-headless)</name></require>
+                  <require><name>bash</name></require>
+                  <require><name>${package.rpm-requires}</name></require>
+                </requires>
+                <defaultRuleset>modes</defaultRuleset>
+                <rulesets>
+                  <ruleset>
+                    <id>modes</id>
+                    <rules>
+                      <rule><when><type>directory</type></when><mode>0755</mode><last>true</last></rule>
+                      <rule><when><type>file</type></when><mode>0644</mode></rule>
+                      <rule><when><prefix>/usr/lib/ha-arbiter/${package.component}/bin/</prefix></when><mode>0755</mode></rule>
+                      <rule><when><suffix>/launch.sh</suffix></when><mode>0644</mode></rule>
+                      <rule><when><prefix>/etc/</prefix></when><configuration>true</configuration><noreplace>true</noreplace></rule>
+                    </rules>
+                  </ruleset>
+                </rulesets>
+                <entries>
+                  <entry><name>/var/lib/ha-arbiter</name><directory>true</directory></entry>
+                  <!-- The package owns its own directories, but not the system's. -->
+                  <entry>
+                    <name>/</name>
+                    <collect><from>${project.build.directory}/rpm-root</from><includes><include>**/ha-arbiter*/**</include></includes></collect>
+                  </entry>
+                  <entry>
+                    <name>/</name>
+                    <collect>
+                      <from>${project.build.directory}/rpm-root</from><excludes><exclude>**/ha-arbiter*/**</exclude></excludes>
+                      <directories>false</directories>
+                    </collect>
+                  </entry>
+                  <entry>
+                    <name>/usr/${package.command-directory}/${package.command}</name>
+                    <linkTo>../lib/ha-arbiter/${package.component}/bin/${package.command}</linkTo>
+                  </entry>
+                </entries>
+                <!-- Until the transaction ends, an upgrade has the libraries of both versions on the class path. -->
+                <afterTransaction>
+                  <script><![CDATA[
+[ ! -f /usr/lib/sysusers.d/${package.name}.conf ] || systemd-sysusers ${package.name}.conf
+/usr/lib/ha-arbiter/${package.component}/bin/postinst triggered
+if [ -d /run/systemd/system ]; then
+  systemctl daemon-reload
+  systemctl try-restart 'ha-${package.component}*.service'
+fi
+]]></script>
+                </afterTransaction>
+                <beforeRemoval>
+                  <script><![CDATA[
+if [ "$1" = 0 ]; then
+  [ ! -d /run/systemd/system ] || systemctl stop 'ha-${package.component}*.service'
+  rm -f /usr/lib/ha-arbiter/${package.component}/*.jsa
+fi
+]]></script>
+                </beforeRemoval>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
+          <groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId><version>2.9.3</version>
+          <executions>
+            <execution>
+              <id>sbom</id><phase>package</phase><goals><goal>makeBom</goal></goals>
+              <configuration>
+                <projectType>application</projectType>
+                <outputFormat>json</outputFormat>
+                <outputName>${package.name}-${package.version}.cdx</outputName>
+                <skipAttach>true</skipAttach>
               </configuration>
             </execution>
           </executions>

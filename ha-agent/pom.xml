@@ -39,6 +39,8 @@
         <plugins>
           <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-assembly-plugin</artifactId></plugin>
           <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId></plugin>
+          <plugin><groupId>de.dentrassi.maven</groupId><artifactId>rpm</artifactId></plugin>
+          <plugin><groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId></plugin>
         </plugins>
       </build>
     </profile>

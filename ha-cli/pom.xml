@@ -44,6 +44,11 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
+            <!-- Only the tests' ha-master needs these, but Maven gives them the scope runtime. -->
+            <id>lib</id>
+            <configuration><excludeArtifactIds>netty-transport-classes-epoll,netty-transport-native-epoll</excludeArtifactIds></configuration>
+          </execution>
+          <execution>
             <id>picocli</id><phase>generate-resources</phase><goals><goal>unpack</goal></goals>
             <configuration>
               <artifactItems>
@@ -99,6 +104,8 @@
           </plugin>
           <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-assembly-plugin</artifactId></plugin>
           <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId></plugin>
+          <plugin><groupId>de.dentrassi.maven</groupId><artifactId>rpm</artifactId></plugin>
+          <plugin><groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId></plugin>
         </plugins>
       </build>
     </profile>

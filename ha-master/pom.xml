@@ -10,8 +10,7 @@
   <properties>
     <commonmark.version>0.24.0</commonmark.version>
     <package.component>master</package.component>
-    <!-- The native library of the Raft log store. -->
-    <package.architecture>amd64</package.architecture>
+    <package.rpm-requires>openssl</package.rpm-requires>
     <package.tool>archive-classes.sh</package.tool>
     <package.second-tool>make-certs.sh</package.second-tool>
     <package.samples>prometheus/*.yml</package.samples>
@@ -86,6 +85,8 @@
         <plugins>
           <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-assembly-plugin</artifactId></plugin>
           <plugin><groupId>org.vafer</groupId><artifactId>jdeb</artifactId></plugin>
+          <plugin><groupId>de.dentrassi.maven</groupId><artifactId>rpm</artifactId></plugin>
+          <plugin><groupId>org.cyclonedx</groupId><artifactId>cyclonedx-maven-plugin</artifactId></plugin>
         </plugins>
       </build>
     </profile>

@@ -410,6 +410,8 @@ install_systemd() {
   on_path systemd-nspawn >/dev/null || apt_install systemd-container
   # The containers share this machine's files, and run Sentinel under Debian's unit.
   on_path redis-sentinel >/dev/null || apt_install redis-sentinel
+  # ReleasePackagesIT installs the RPMs in a container.
+  on_path rpm >/dev/null || apt_install rpm
 }
 
 # For ioredis and the documentation site.
