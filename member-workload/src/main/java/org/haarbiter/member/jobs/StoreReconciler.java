@@ -98,10 +98,13 @@ public final class StoreReconciler implements AutoCloseable {
     }
 
     private double stalenessSeconds() {
+        if (pendingShards() > 0) {
+            return Double.POSITIVE_INFINITY;
+        }
         long now = System.currentTimeMillis();
         long oldest =
                 watermarks.values().stream().mapToLong(Watermark::syncedMillis).reduce(now, Math::min);
-        return pendingShards() > 0 ? Double.POSITIVE_INFINITY : (now - oldest) / 1e3;
+        return (now - oldest) / 1e3;
     }
 
     /**
@@ -110,10 +113,12 @@ public final class StoreReconciler implements AutoCloseable {
      * @throws DerivedStoreException if that is not known yet
      */
     long syncedMillis(String generation) throws DerivedStoreException {
-        long oldest = watermarks.values().stream()
+        // A watermark that arrives between the two uses would otherwise be counted without having been checked.
+        List<Watermark> marks = List.copyOf(watermarks.values());
+        long oldest = marks.stream()
                 .mapToLong(mark -> mark.generation().equals(generation) ? mark.syncedMillis() : 0)
                 .reduce(Long.MAX_VALUE, Math::min);
-        if (oldest > 0 && watermarks.size() < allShards.size()) {
+        if (oldest > 0 && marks.size() < allShards.size()) {
             throw new DerivedStoreException("the watermarks of the shards have not been read yet");
         }
         return oldest;
