@@ -76,7 +76,7 @@ final class GroupFile {
         List<String> errors = new ArrayList<>();
         for (Path file : files) {
             try {
-                SettingsReader.file(file).read(GroupFile::from).forEach((name, settings) -> {
+                SettingsReader.literalFile(file).read(GroupFile::from).forEach((name, settings) -> {
                     Path other = origins.putIfAbsent(name, file);
                     if (other == null) {
                         groups.put(name, settings);

@@ -36,7 +36,7 @@ public record Credentials(String user, String password) {
         }
         SettingsReader reader;
         try {
-            reader = SettingsReader.file(file);
+            reader = SettingsReader.literalFile(file);
         } catch (SettingsException e) {
             if (!(e.getCause() instanceof MarkedYamlEngineException marked)) {
                 throw e;

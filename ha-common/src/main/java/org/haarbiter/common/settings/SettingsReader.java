@@ -8,8 +8,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.lowlevel.Compose;
@@ -32,14 +35,23 @@ import org.snakeyaml.engine.v2.nodes.Tag;
 public final class SettingsReader {
     private record SettingError(int line, String key, String text) {}
 
+    private static final Pattern VARIABLE = Pattern.compile("\\$\\{env:([^}]*)}");
+
     private final String label;
+    private final @Nullable Map<String, String> environment;
     private final @Nullable Path directory;
     private final @Nullable KeyRecorder recorder;
     private final List<SettingError> errors = new ArrayList<>();
     private final List<SettingsSection> sections = new ArrayList<>();
     private final SettingsSection root;
 
-    private SettingsReader(String label, @Nullable Path directory, String yaml, @Nullable KeyRecorder recorder) {
+    private SettingsReader(
+            String label,
+            @Nullable Path directory,
+            String yaml,
+            @Nullable KeyRecorder recorder,
+            @Nullable Map<String, String> environment) {
+        this.environment = environment;
         this.label = label;
         this.directory = directory;
         this.recorder = recorder;
@@ -47,12 +59,22 @@ public final class SettingsReader {
     }
 
     /**
-     * Reads a file in UTF-8.
+     * Reads a file in UTF-8. <code>${env:NAME}</code> in a value is replaced by that environment variable.
      *
      * @throws SettingsException if the file is unreadable or is not a single YAML mapping
      */
     public static SettingsReader file(Path file) {
-        return new SettingsReader(file.toString(), file.toAbsolutePath().getParent(), readContent(file), null);
+        return file(file, System.getenv());
+    }
+
+    /** Like {@link #file(Path)}, but substitutes no environment variables. */
+    public static SettingsReader literalFile(Path file) {
+        return file(file, null);
+    }
+
+    static SettingsReader file(Path file, @Nullable Map<String, String> environment) {
+        return new SettingsReader(
+                file.toString(), file.toAbsolutePath().getParent(), readContent(file), null, environment);
     }
 
     /**
@@ -62,12 +84,12 @@ public final class SettingsReader {
      * @throws SettingsException if the string is not a single YAML mapping
      */
     public static SettingsReader text(String label, String yaml) {
-        return new SettingsReader(label, null, yaml, null);
+        return new SettingsReader(label, null, yaml, null, null);
     }
 
     /** Creates a reader whose values come from the recorder instead of a file. */
     static SettingsReader of(KeyRecorder recorder) {
-        return new SettingsReader("", null, "", recorder);
+        return new SettingsReader("", null, "", recorder, null);
     }
 
     @Nullable
@@ -148,6 +170,31 @@ public final class SettingsReader {
 
     void addError(int line, String key, String text) {
         errors.add(new SettingError(line, key, text));
+    }
+
+    /**
+     * Replaces the environment variables in a parsed value, so that their content is never read as YAML. Returns null
+     * and records an error if one is not set.
+     */
+    @Nullable
+    String substitute(String value, int line, String key) {
+        Map<String, String> variables = environment;
+        if (variables == null) {
+            return value;
+        }
+        int errorsBefore = errors.size();
+        String result = VARIABLE.matcher(value).replaceAll(match -> {
+            String content = variables.get(match.group(1));
+            if (content == null) {
+                addError(
+                        line,
+                        key,
+                        "the environment variable '" + match.group(1) + "' is not set (must be set for this process)");
+                return "";
+            }
+            return Matcher.quoteReplacement(content);
+        });
+        return errors.size() == errorsBefore ? result : null;
     }
 
     boolean hasError(String key) {

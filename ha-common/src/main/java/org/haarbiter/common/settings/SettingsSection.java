@@ -311,13 +311,20 @@ public final class SettingsSection {
     }
 
     private <T> @Nullable T parse(String key, Node node, String expected, Function<String, @Nullable T> parser) {
+        int valueLine = SettingsReader.lineOf(node, lineOf(key));
+        String found = describe(node);
         if (node instanceof ScalarNode scalar && !node.getTag().equals(Tag.NULL)) {
-            T value = parser.apply(scalar.getValue());
+            String text = reader.substitute(scalar.getValue(), valueLine, prefix + key);
+            if (text == null) {
+                return null;
+            }
+            T value = parser.apply(text);
             if (value != null) {
                 return value;
             }
+            found = describe(text);
         }
-        errorAt(SettingsReader.lineOf(node, lineOf(key)), key, describe(node) + "(must be " + expected + ")");
+        errorAt(valueLine, key, found + "(must be " + expected + ")");
         return null;
     }
 
@@ -372,7 +379,10 @@ public final class SettingsSection {
         if (!(node instanceof ScalarNode scalar)) {
             return node instanceof SequenceNode ? "a list " : "a mapping ";
         }
-        String text = scalar.getValue();
+        return describe(scalar.getValue());
+    }
+
+    private static String describe(String text) {
         return text.isEmpty() ? "empty " : (text.length() > 80 ? text.substring(0, 80) + "..." : text) + " ";
     }
 

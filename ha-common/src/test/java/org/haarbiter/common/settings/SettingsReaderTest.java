@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -34,6 +35,45 @@ class SettingsReaderTest {
             Path key,
             List<String> zones,
             Map<String, Integer> weights) {}
+
+    @Test
+    void substitutesEnvironmentVariablesAfterParsing() throws Exception {
+        Path file = Files.writeString(directory.resolve("a.yaml"), """
+                member: ${env:POD}
+                masters: ["${env:POD}.db:${env:PORT}"]
+                port: ${env:PORT}
+                command: echo ${HOME} ${env:ODD}
+                """);
+        String odd = "$1 \\ ${env:POD}\nport: 1";
+
+        List<Object> values = SettingsReader.file(file, Map.of("POD", "db-0", "PORT", "3306", "ODD", odd))
+                .read(root -> List.of(
+                        root.name("member"),
+                        root.hostPorts("masters", 1, 1),
+                        root.intAt("port", 1, 9999),
+                        root.string("command")));
+
+        assertThat(values)
+                .containsExactly("db-0", List.of(HostPort.parse("db-0.db:3306")), 3306, "echo ${HOME} " + odd);
+    }
+
+    @Test
+    void reportsUnsetAndInvalidEnvironmentVariables() throws Exception {
+        Path file = Files.writeString(directory.resolve("a.yaml"), "port: ${env:PORT}\nmember: a${env:POD}\n");
+
+        assertThatThrownBy(() -> SettingsReader.file(file, Map.of("PORT", "x"))
+                        .read(root -> root.name("member") + root.intAt("port", 1, 9)))
+                .hasMessageContaining(file + ":1: port: x (must be")
+                .hasMessageContaining(file + ":2: member: the environment variable 'POD' is not set");
+    }
+
+    @Test
+    void leavesCredentialsLiteral() throws Exception {
+        Path file = Files.writeString(directory.resolve("a.yaml"), "user: ${env:PATH}\npassword: ${env:PATH}\n");
+        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+
+        assertThat(Credentials.read(file)).isEqualTo(new Credentials("${env:PATH}", "${env:PATH}"));
+    }
 
     private static AllTypes readAllTypes(SettingsSection root) {
         return new AllTypes(
