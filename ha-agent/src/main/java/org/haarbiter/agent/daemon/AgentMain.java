@@ -36,6 +36,8 @@ public final class AgentMain {
                                  privileges, disk, ports, masters and certificates. Changes nothing.
               fence-after-stop   Fence the server, unless SERVICE_RESULT shows that the agent stopped gracefully or the
                                  server is a running replica. For ExecStopPost in a systemd unit.
+              watchdog           Kill the agent if it hangs, and fence its server unless it stopped gracefully. Replaces
+                                 the systemd unit; run it in a container of its own, with the agent's settings.
               help               Show this help.
               version            Print the version.
 
@@ -62,7 +64,8 @@ public final class AgentMain {
                         "ha-agent",
                         USAGE,
                         new Syntax(PreflightCheck.COMMAND, "--settings-only", null),
-                        new Syntax(StopHook.COMMAND, null, null))
+                        new Syntax(StopHook.COMMAND, null, null),
+                        new Syntax(WatchdogProcess.COMMAND, null, null))
                 .parse(arguments);
         if (invocation instanceof Exit exit) {
             exit.print();
@@ -81,6 +84,7 @@ public final class AgentMain {
             return switch (run.command()) {
                 case PreflightCheck.COMMAND -> check(sources.get(0), !run.flag());
                 case StopHook.COMMAND -> fenceAfterStop(sources);
+                case WatchdogProcess.COMMAND -> watch(sources.get(0));
                 default -> serve(sources.get(0), run.config());
             };
         } catch (SettingsException e) {
@@ -178,9 +182,19 @@ public final class AgentMain {
         }
     }
 
+    private static int watch(SettingsFiles files) throws IOException, InterruptedException {
+        // The JVM would exit otherwise.
+        SignalHandlers.onHangup(() -> LoggerFactory.getLogger(WatchdogProcess.class)
+                .info("ignoring SIGHUP: changed settings are read automatically"));
+        Runtime.getRuntime().addShutdownHook(new Thread(Logging::flush, "stop"));
+        new WatchdogProcess(files).run();
+        return 0;
+    }
+
     private static int serve(SettingsFiles files, Path configPath) throws IOException, InterruptedException {
         AgentProcess process = new AgentProcess(
-                files, SystemdUnit.of(System.getenv(), ProcessHandle.current().pid(), configPath));
+                files,
+                ServiceManager.of(System.getenv(), ProcessHandle.current().pid(), configPath));
         SignalHandlers.onHangup(process::reload);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(process), "stop"));
         process.run();

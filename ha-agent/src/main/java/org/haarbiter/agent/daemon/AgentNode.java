@@ -425,6 +425,10 @@ public final class AgentNode implements AutoCloseable {
         if (renewalProblem != null) {
             problems.add(renewalProblem);
         }
+        Problem watchdogProblem = watchdog.problem();
+        if (watchdogProblem != null) {
+            problems.add(watchdogProblem);
+        }
         problems.addAll(peers.problems());
         for (LinkClient master : masters) {
             String failure = master.failure();

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * Runs the agents of one process, one per settings file. They share the JVM and the service manager, but no threads or
  * connections.
  *
- * <p>With a single file, systemd's watchdog monitors the agent. With a directory it monitors only the process, and this
+ * <p>With a single file, the watchdog monitors the agent. With a directory it monitors only the process, and this
  * class handles a hung agent, because killing the process would fence all servers.
  */
 final class AgentProcess {
@@ -47,7 +47,7 @@ final class AgentProcess {
 
     private final SettingsFiles files;
     private final boolean multiServer;
-    private final SystemdUnit unit;
+    private final ServiceManager unit;
     private final Map<Path, AgentSupervisor> supervisors = new ConcurrentSkipListMap<>();
     private final AtomicBoolean reloadRequested = new AtomicBoolean();
 
@@ -60,7 +60,7 @@ final class AgentProcess {
     /** Guarded by {@code this}. */
     private boolean stopping;
 
-    AgentProcess(SettingsFiles files, SystemdUnit unit) {
+    AgentProcess(SettingsFiles files, ServiceManager unit) {
         this.files = files;
         this.multiServer = files.isDirectory();
         this.unit = unit;
@@ -88,7 +88,7 @@ final class AgentProcess {
             LOG.warn("{} is ignored because {} exists", SettingsFiles.fallbackDirectory(files.path()), files.path());
         }
         awaitStarts();
-        unit.notifier().notifyReady();
+        unit.notifyReady();
         Niceness.deprioritizeCompilerThreads();
         while (true) {
             if (!multiServer
@@ -136,9 +136,9 @@ final class AgentProcess {
                 supervisors.values().stream().filter(AgentSupervisor::isReady).count();
         if (multiServer || readyCount == 0) {
             // This thread monitors the agents, so the process is alive as long as this thread runs.
-            unit.notifier().keepAlive(System.nanoTime());
+            unit.keepAlive(System.nanoTime());
         }
-        long timeoutMillis = multiServer ? Math.max(0, unit.notifier().watchdogMillis() - TICK_MILLIS) : 0;
+        long timeoutMillis = multiServer ? Math.max(0, unit.watchdogMillis() - TICK_MILLIS) : 0;
         supervisors.values().forEach(supervisor -> supervisor.checkLiveness(TICK_MILLIS, timeoutMillis));
         if (multiServer && unit.notifier().isEnabled()) {
             unit.notifier()

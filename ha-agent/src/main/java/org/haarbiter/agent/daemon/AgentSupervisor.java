@@ -32,7 +32,7 @@ final class AgentSupervisor {
         }
     }
 
-    private final SystemdUnit unit;
+    private final ServiceManager unit;
     private final Consumer<String> statusSink;
     private final @Nullable String label;
     private final CompletableFuture<Boolean> stopResult = new CompletableFuture<>();
@@ -60,7 +60,7 @@ final class AgentSupervisor {
      */
     AgentSupervisor(
             Version initial,
-            SystemdUnit unit,
+            ServiceManager unit,
             Consumer<String> statusSink,
             @Nullable String label,
             CompletableFuture<?> predecessors) {

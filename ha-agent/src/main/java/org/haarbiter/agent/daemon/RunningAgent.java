@@ -42,6 +42,8 @@ final class RunningAgent {
 
     private final AgentSettings settings;
     private final WatchdogReporter watchdog;
+    private final ServiceManager unit;
+    private final WatchdogClient watchdogClient;
     private final HostLock lock;
     private final AgentNode node;
     private final List<StatusListener> listeners = new ArrayList<>();
@@ -53,9 +55,11 @@ final class RunningAgent {
      *     resources are then released
      * @throws SettingsException if a certificate cannot be used
      */
-    RunningAgent(AgentSettings settings, SystemdUnit unit, Consumer<String> statusSink) throws IOException {
+    RunningAgent(AgentSettings settings, ServiceManager unit, Consumer<String> statusSink) throws IOException {
         this.settings = settings;
-        this.watchdog = new WatchdogReporter(unit, settings.timing(), statusSink);
+        this.unit = unit;
+        this.watchdogClient = new WatchdogClient(settings);
+        this.watchdog = new WatchdogReporter(unit, watchdogClient, settings.timing(), statusSink);
         // An earlier agent exited before this process started, up to one heartbeat after its last renewal.
         long sinceRenewalMillis =
                 ProcessTable.ageMillis((int) ProcessHandle.current().pid())
@@ -68,9 +72,11 @@ final class RunningAgent {
         this.lock = acquireLock(settings);
         Engine engine;
         try {
+            watchdogClient.start();
+            unit.add(watchdogClient);
             engine = settings.server().open();
-        } catch (RuntimeException e) {
-            lock.close();
+        } catch (IOException | RuntimeException e) {
+            abortStart();
             throw e;
         }
         try {
@@ -85,14 +91,14 @@ final class RunningAgent {
                     watchdog);
         } catch (IOException e) {
             engine.close();
-            lock.close();
+            abortStart();
             throw e;
         }
         node.setLastRenewalBound(renewalNanos);
         try {
             openListeners(engine, tls);
         } catch (IOException e) {
-            stopGracefully();
+            watchdogClient.close(node.stopGracefully() && unit.isReady());
             close();
             throw e;
         }
@@ -100,6 +106,17 @@ final class RunningAgent {
                 "agent of member {} of group {} is up",
                 settings.identity().member(),
                 settings.identity().group());
+    }
+
+    /** After a failed reload the supervisor reverts the settings or fences the server, so the watchdog need not. */
+    private void abortStart() {
+        disconnectWatchdog(unit.isReady());
+        lock.close();
+    }
+
+    private void disconnectWatchdog(boolean serverIsSafe) {
+        watchdogClient.close(serverIsSafe);
+        unit.remove(watchdogClient);
     }
 
     /**
@@ -166,13 +183,16 @@ final class RunningAgent {
 
     /** See {@link AgentNode#stopGracefully}; returns false if the caller must fence the server. */
     boolean stopGracefully() {
-        return node.stopGracefully();
+        boolean safe = node.stopGracefully();
+        disconnectWatchdog(safe);
+        return safe;
     }
 
     /** Releases the agent's threads and ports. Blocks while its loop is hung. */
     void close() {
         node.close();
         listeners.forEach(StatusListener::close);
+        disconnectWatchdog(false);
         lock.close();
     }
 

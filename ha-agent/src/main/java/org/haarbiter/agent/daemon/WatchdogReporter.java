@@ -4,6 +4,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.settings.Timing;
 import org.jspecify.annotations.Nullable;
@@ -11,7 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reports one agent's liveness and status to its {@link SystemdUnit}, and determines how the watchdog protects its
+ * Reports one agent's liveness and status to its {@link ServiceManager}, and determines how the watchdog protects its
  * server. Thread-safe.
  */
 public final class WatchdogReporter {
@@ -23,15 +25,17 @@ public final class WatchdogReporter {
      */
     static final int HOOK_MILLIS = 1_000;
 
-    private final SystemdUnit unit;
+    private final ServiceManager unit;
+    private final @Nullable WatchdogClient client;
     private final Timing timing;
     private final Consumer<String> statusSink;
     private final AtomicBoolean progressed = new AtomicBoolean();
     private volatile long progressNanos;
-    private volatile SystemdUnit.@Nullable HookStatus loggedHook;
+    private volatile ServiceManager.@Nullable Protection logged;
 
     /** The status goes to {@code statusSink}, whose owner reports for the entire process. */
-    WatchdogReporter(SystemdUnit unit, Timing timing, Consumer<String> statusSink) {
+    WatchdogReporter(ServiceManager unit, @Nullable WatchdogClient client, Timing timing, Consumer<String> statusSink) {
+        this.client = client;
         this.unit = unit;
         this.timing = timing;
         this.statusSink = statusSink;
@@ -39,7 +43,7 @@ public final class WatchdogReporter {
 
     /** A reporter for an agent without a service manager. */
     public static WatchdogReporter none() {
-        return new WatchdogReporter(SystemdUnit.none(), Timing.Profile.NORMAL.timing(), message -> {});
+        return new WatchdogReporter(ServiceManager.none(), null, Timing.Profile.NORMAL.timing(), message -> {});
     }
 
     /** Reports the agent's status in one sentence. The supplier is called only if there is a service manager. */
@@ -53,7 +57,7 @@ public final class WatchdogReporter {
     void recordProgress(long nowNanos) {
         progressNanos = nowNanos;
         progressed.set(true);
-        unit.notifier().keepAlive(nowNanos);
+        unit.keepAlive(nowNanos);
     }
 
     /** True if the loop has made progress since the previous call. */
@@ -65,22 +69,20 @@ public final class WatchdogReporter {
     long dueNanos(long nowNanos) {
         long keepAliveDue = unit.notifier().dueNanos(nowNanos);
         // Another agent in this process may have sent the keep-alive, but this one must show progress too.
-        long progressDue =
-                progressNanos + TimeUnit.MILLISECONDS.toNanos(unit.notifier().watchdogMillis()) / 2;
+        long progressDue = progressNanos + TimeUnit.MILLISECONDS.toNanos(unit.watchdogMillis()) / 2;
         return progressDue - nowNanos > 0 ? Math.min(keepAliveDue, progressDue) : keepAliveDue;
     }
 
     /** The verified watchdog protection of the server. Logs any change. */
     WatchdogStatus status() {
-        SystemdUnit.HookStatus hook = unit.hook();
-        if (hook == null) {
+        ServiceManager.Protection protection = protection();
+        if (protection == null) {
             return WatchdogStatus.NONE;
         }
-        long watchdogMillis = unit.notifier().watchdogMillis();
-        WatchdogStatus status = status(watchdogMillis, hook.problem() == null, timing);
-        if (!hook.equals(loggedHook)) {
-            loggedHook = hook;
-            String message = message(status, watchdogMillis, hook.problem(), timing);
+        WatchdogStatus status = status(protection.watchdogMillis(), protection.problem() == null, timing);
+        if (!protection.equals(logged)) {
+            logged = protection;
+            String message = message(status, protection, timing);
             if (status.kind().compareTo(WatchdogStatus.Kind.IN_TIME) >= 0) {
                 LOG.info(message);
             } else {
@@ -88,6 +90,26 @@ public final class WatchdogReporter {
             }
         }
         return status;
+    }
+
+    /** A warning if a watchdog process was set up for this agent, but does not guard it now; otherwise null. */
+    @Nullable
+    Problem problem() {
+        ServiceManager.Protection protection = protection();
+        return protection == null || protection.systemd() || protection.problem() == null
+                ? null
+                : Problem.warning(
+                        ProblemCode.AGENT_NOT_GUARDED,
+                        "Nothing fences the server if its agent exits or hangs: " + protection.problem() + ".",
+                        "Run the watchdog container (ha-agent watchdog) with the agent's user, settings, volumes, and pid"
+                                + " and network namespaces. If it was removed on purpose, delete its socket.");
+    }
+
+    /** A watchdog process counts unless it fails and there is a systemd unit. */
+    private ServiceManager.@Nullable Protection protection() {
+        ServiceManager.Protection process = client == null ? null : client.protection();
+        ServiceManager.Protection systemd = unit.unitProtection();
+        return process == null || (process.problem() != null && systemd != null) ? systemd : process;
     }
 
     /** The protection that results from the watchdog timeout and the stop hook. */
@@ -111,18 +133,22 @@ public final class WatchdogReporter {
     }
 
     /** The startup log message that describes the server's watchdog protection. */
-    static String message(WatchdogStatus status, long watchdogMillis, @Nullable String hookProblem, Timing timing) {
+    static String message(WatchdogStatus status, ServiceManager.Protection protection, Timing timing) {
+        long watchdogMillis = protection.watchdogMillis();
+        String hookProblem = protection.problem();
         String fenced = "if this agent exits or hangs, its server is fenced within " + status.withinMillis()
                 + " ms (watchdog " + watchdogMillis + ", hook " + HOOK_MILLIS + ")";
         return switch (status.kind()) {
-            case NONE -> "not protected: the unit has no WatchdogSec; " + hookProblem;
+            case NONE ->
+                "not protected: " + (protection.systemd() ? "the unit has no WatchdogSec; " : "") + hookProblem;
             case STOP_HOOK -> "not protected against an agent hang: the unit has no WatchdogSec";
             case WATCHDOG -> "not protected against an agent exit: " + hookProblem;
             case LATE ->
                 "protected too late: " + fenced + ", which together with the heartbeat interval of "
                         + timing.heartbeatIntervalMillis()
                         + " ms exceeds the lease of " + timing.leaseMillis()
-                        + " ms. Lower WatchdogSec in the unit, or use a timing profile with a longer lease";
+                        + " ms. " + (protection.systemd() ? "Lower WatchdogSec in the unit, or use" : "Use")
+                        + " a timing profile with a longer lease";
             case IN_TIME ->
                 "protected: " + fenced + ", before its lease of " + timing.leaseMillis()
                         + " ms expires, provided that the masters were responding until then";

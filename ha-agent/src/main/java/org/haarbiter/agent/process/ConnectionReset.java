@@ -13,6 +13,7 @@ import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.Severity;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -117,8 +118,15 @@ public final class ConnectionReset implements AutoCloseable {
             LibC.send(fd, out, REQUEST_BYTES, 0);
             int error = firstError();
             if (error == LibC.EPERM || error == LibC.EACCES) {
-                return cannotReset(
-                        "it lacks CAP_NET_ADMIN", "Set AmbientCapabilities=CAP_NET_ADMIN in the agent's systemd unit.");
+                // Containers normally have no capabilities, which must not leave their groups degraded.
+                return ProcessTable.isInContainer()
+                        ? cannotReset(
+                                        "it lacks CAP_NET_ADMIN",
+                                        "This is expected in a container, and does not affect safety.")
+                                .withSeverity(Severity.INFO)
+                        : cannotReset(
+                                "it lacks CAP_NET_ADMIN",
+                                "Set AmbientCapabilities=CAP_NET_ADMIN in the agent's systemd unit.");
             }
             if (error != LibC.ENOENT) {
                 return cannotReset(

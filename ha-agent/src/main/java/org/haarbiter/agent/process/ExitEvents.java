@@ -105,7 +105,7 @@ final class ExitEvents implements AutoCloseable {
     private static String describeError(int error, String text) {
         return switch (error) {
             case LibC.EPERM, LibC.EACCES ->
-                "the agent lacks CAP_NET_ADMIN (systemd: AmbientCapabilities=CAP_NET_ADMIN)";
+                "the agent lacks CAP_NET_ADMIN (systemd: AmbientCapabilities=CAP_NET_ADMIN; a container never receives them)";
             case LibC.EPROTONOSUPPORT -> "the kernel was built without CONFIG_PROC_EVENTS";
             case LibC.ECONNREFUSED, LibC.ENOENT ->
                 "the kernel sends them in the host's own network namespace only, or was built without"

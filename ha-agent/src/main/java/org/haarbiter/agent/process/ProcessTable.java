@@ -111,4 +111,16 @@ public final class ProcessTable {
     private static String fileName(String path) {
         return path.substring(path.lastIndexOf('/') + 1);
     }
+
+    /** True if this process is outside the host's pid namespace, whose inode the kernel fixes (PROC_PID_INIT_INO). */
+    static boolean isInContainer() {
+        try {
+            return !Files.readSymbolicLink(Path.of("/proc/self/ns/pid"))
+                    .toString()
+                    .equals("pid:[4026531836]");
+        } catch (IOException e) {
+            // The kernel has no pid namespaces.
+            return false;
+        }
+    }
 }

@@ -83,7 +83,8 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
                     ProblemCode.SERVER_NOT_KILLABLE,
                     "The agent could not fence this server if it hung: " + e.getMessage() + ".",
                     pid == INIT_PID
-                            ? "Start the server under an init process, for example with docker run --init."
+                            ? "Let a separate container own the pid namespace: the watchdog container with Docker, or"
+                                    + " shareProcessNamespace: true in Kubernetes."
                             : "Run the agent as the server's user, or give it CAP_KILL.");
         }
     }

@@ -69,10 +69,10 @@ class AgentSupervisorTest {
     void secondAgentStartsOnlyAfterFirstStops(@TempDir Path directory) throws Exception {
         AgentSettings second = settings(directory.resolve("second"), 17_410);
         AgentSettings first = writablePrimary(directory.resolve("first"));
-        RunningAgent running = new RunningAgent(first, SystemdUnit.none(), status -> {});
+        RunningAgent running = new RunningAgent(first, ServiceManager.none(), status -> {});
         try {
             assertThatIOException()
-                    .isThrownBy(() -> new RunningAgent(second, SystemdUnit.none(), status -> {}).close())
+                    .isThrownBy(() -> new RunningAgent(second, ServiceManager.none(), status -> {}).close())
                     .withMessageContaining("another agent on this host already manages members/a at 127.0.0.1:13306");
             assertThat(StopHook.isManagedByAnotherAgent(second)).isTrue();
 
@@ -83,7 +83,7 @@ class AgentSupervisorTest {
             running.close();
         }
         assertThat(StopHook.isManagedByAnotherAgent(second)).isFalse();
-        new RunningAgent(second, SystemdUnit.none(), status -> {}).close();
+        new RunningAgent(second, ServiceManager.none(), status -> {}).close();
     }
 
     @Test
@@ -91,7 +91,7 @@ class AgentSupervisorTest {
         AgentSettings settings = writablePrimary(directory);
         Files.writeString(directory.resolve("epoch"), "no number");
         AgentSupervisor supervisor = new AgentSupervisor(
-                new AgentSupervisor.Version(settings, ""), SystemdUnit.none(), status -> {}, "a", NOW);
+                new AgentSupervisor.Version(settings, ""), ServiceManager.none(), status -> {}, "a", NOW);
         await(() -> supervisor.failure() != null);
         MemoryEngine observer = new MemoryEngine(fleet, server);
         await(() -> {
@@ -105,7 +105,7 @@ class AgentSupervisorTest {
     @Test
     void fencesServerAndReplacesStalledAgent(@TempDir Path directory) throws Exception {
         AgentSettings settings = writablePrimary(directory);
-        SystemdUnit unit = SystemdUnit.of(
+        ServiceManager unit = ServiceManager.of(
                 Map.of("NOTIFY_SOCKET", directory.resolve("notify").toString()), 1, directory);
         AtomicBoolean stall = new AtomicBoolean();
         Semaphore release = new Semaphore(0);

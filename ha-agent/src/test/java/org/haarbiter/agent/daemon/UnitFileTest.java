@@ -62,11 +62,11 @@ class UnitFileTest {
         // In the format of systemctl show.
         String output =
                 "MainPID=1\nExecStopPost={ path=/x ; argv[]=" + unit.get("ExecStopPost") + " ; ignore_errors=no }";
-        assertThat(SystemdUnit.hookProblem(output, 1, Path.of(settings))).isNull();
+        assertThat(ServiceManager.hookProblem(output, 1, Path.of(settings))).isNull();
         assertThat(unit)
                 .containsEntry("Type", "notify")
                 .containsEntry("NotifyAccess", "main")
-                .containsEntry("Environment", SystemdUnit.UNIT_VARIABLE + "=%n")
+                .containsEntry("Environment", ServiceManager.UNIT_VARIABLE + "=%n")
                 .containsEntry("WatchdogSignal", "SIGKILL")
                 .containsEntry("SuccessExitStatus", "143")
                 .containsEntry("Restart", "always")

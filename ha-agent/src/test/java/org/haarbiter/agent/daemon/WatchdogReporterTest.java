@@ -19,15 +19,16 @@ class WatchdogReporterTest {
 
     @Test
     void hookMustMatchProcessAndSettings() {
-        assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK, 12, SETTINGS)).isNull();
-        assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK, 1, SETTINGS))
+        assertThat(ServiceManager.hookProblem("MainPID=12\n" + HOOK, 12, SETTINGS))
+                .isNull();
+        assertThat(ServiceManager.hookProblem("MainPID=12\n" + HOOK, 1, SETTINGS))
                 .contains("another process as the unit's main process");
-        assertThat(SystemdUnit.hookProblem("MainPID=0\n", 12, SETTINGS)).contains("another process");
-        assertThat(SystemdUnit.hookProblem("MainPID=12\nExecStopPost=\n", 12, SETTINGS))
+        assertThat(ServiceManager.hookProblem("MainPID=0\n", 12, SETTINGS)).contains("another process");
+        assertThat(ServiceManager.hookProblem("MainPID=12\nExecStopPost=\n", 12, SETTINGS))
                 .isEqualTo("its unit has no ExecStopPost=... fence-after-stop --config /etc/ha-arbiter/agent-a.yaml");
-        assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK.replace("agent-a", "agent-b"), 12, SETTINGS))
+        assertThat(ServiceManager.hookProblem("MainPID=12\n" + HOOK.replace("agent-a", "agent-b"), 12, SETTINGS))
                 .contains("has no ExecStopPost");
-        assertThat(SystemdUnit.hookProblem("MainPID=12\n" + HOOK.replace("fence-after-stop", "check"), 12, SETTINGS))
+        assertThat(ServiceManager.hookProblem("MainPID=12\n" + HOOK.replace("fence-after-stop", "check"), 12, SETTINGS))
                 .contains("has no ExecStopPost");
     }
 
@@ -54,8 +55,7 @@ class WatchdogReporterTest {
     private static String message(long watchdogMillis, @Nullable String hookProblem, Timing timing) {
         return WatchdogReporter.message(
                 WatchdogReporter.status(watchdogMillis, hookProblem == null, timing),
-                watchdogMillis,
-                hookProblem,
+                new ServiceManager.Protection(watchdogMillis, hookProblem, true),
                 timing);
     }
 

@@ -399,7 +399,7 @@ class HactlTest {
         String sealed = "lossless: db-1 cannot acknowledge writes once its replicas are sealed";
         assertThat(hactl("why", "orders").out())
                 .contains("- Primary's agent fails: survived; loses nothing", sealed.substring(1))
-                .contains("no service manager fences it (WatchdogSec, ExecStopPost)");
+                .contains("no service manager fences it (WatchdogSec and ExecStopPost, or a watchdog container)");
 
         arbiter.server("orders/db-1").watchdog = new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_000);
         arbiter.server("orders/db-2").watchdog = new WatchdogStatus(WatchdogStatus.Kind.ALWAYS, 1_500);

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.SortedMap;
 import org.haarbiter.common.api.WhyView.Guarantee;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -197,8 +198,7 @@ final class GuaranteeDescriber {
     }
 
     private Guarantee agentFailure(Group adoptedGroup) {
-        boolean sealed = adoptedGroup.isLosslessByAcks() && adoptedGroup.requiredAcks() > 0;
-        boolean survived = sealed || fencesInTime(primaryWatchdog(adoptedGroup));
+        boolean survived = isProtectedBySealing(adoptedGroup) || fencesInTime(primaryWatchdog(adoptedGroup));
         String protection = agentLossProtection(adoptedGroup);
         return new Guarantee(
                 "Primary's agent fails",
@@ -206,6 +206,27 @@ final class GuaranteeDescriber {
                 survived ? failoverLoss(adoptedGroup) : "writes on the old primary, if split brain occurs",
                 !survived,
                 Character.toUpperCase(protection.charAt(0)) + protection.substring(1) + ".");
+    }
+
+    /** A problem if the group relies on a watchdog for its primary's agent, and that agent reports none in time. */
+    @Nullable
+    Problem unguardedPrimary(Group adoptedGroup) {
+        WatchdogStatus watchdog = primaryWatchdog(adoptedGroup);
+        if (watchdog == null || fencesInTime(watchdog) || isProtectedBySealing(adoptedGroup)) {
+            return null;
+        }
+        return Problem.info(
+                        ProblemCode.AGENT_NOT_GUARDED,
+                        "The primary may keep accepting writes if its agent exits or hangs: "
+                                + describeWatchdog(watchdog) + ".",
+                        watchdog.kind() == WatchdogStatus.Kind.LATE
+                                ? "Use a timing profile with a longer lease, or lower WatchdogSec in the systemd unit."
+                                : "Run the agent in its systemd unit, or beside a watchdog container (ha-agent watchdog).")
+                .withSubject(adoptedGroup.primary());
+    }
+
+    private static boolean isProtectedBySealing(Group adoptedGroup) {
+        return adoptedGroup.isLosslessByAcks() && adoptedGroup.requiredAcks() > 0;
     }
 
     /** The watchdog of the primary's agent; null if there is no recent report. */
@@ -282,7 +303,9 @@ final class GuaranteeDescriber {
                 ? "not lossless, but fenced in time: " + watchdogText + weakerText
                 : "not lossless, and not fenced in time: " + primary
                         + " may keep accepting writes without its agent; there is no automatic failover while a replica receives data from it, and if none does, split brain is possible; "
-                        + watchdogText + " (see the systemd units in docs/how-to/install.md)" + weakerText;
+                        + watchdogText
+                        + " (see the systemd units in docs/how-to/install.md; with containers, run ha-agent watchdog)"
+                        + weakerText;
     }
 
     /** Lists the electable replicas whose watchdog is weaker than the given one; empty if there are none. */
@@ -307,11 +330,11 @@ final class GuaranteeDescriber {
         String prefix = "the service manager fences it within " + watchdog.withinMillis()
                 + " ms of its agent's last watchdog ping, ";
         return switch (watchdog.kind()) {
-            case NONE -> "no service manager fences it (WatchdogSec, ExecStopPost)";
+            case NONE -> "no service manager fences it (WatchdogSec and ExecStopPost, or a watchdog container)";
             case WATCHDOG -> "the service manager kills a hung agent, but does not fence the server (ExecStopPost)";
             case STOP_HOOK ->
                 "the service manager fences it when its agent exits, but does not detect a hung agent (WatchdogSec)";
-            case LATE -> prefix + "which may be after its lease expires (WatchdogSec)";
+            case LATE -> prefix + "which may be after its lease expires (WatchdogSec, lease-millis)";
             case IN_TIME -> prefix + "before its lease expires";
             case ALWAYS -> prefix + "before its lease expires, even if the latest heartbeats got no response";
         };

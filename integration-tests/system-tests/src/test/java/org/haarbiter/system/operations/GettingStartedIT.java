@@ -300,7 +300,9 @@ class GettingStartedIT {
         api.await(group, "is healthy", TIMEOUT, view -> {
             servers.stream().filter(server -> !server.isAlive()).forEach(GettingStartedIT::restart);
             return view.state().equals("ok")
-                    && view.problems().stream().allMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN)
+                    && view.problems().stream()
+                            .allMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN
+                                    || problem.code() == ProblemCode.AGENT_NOT_GUARDED)
                     && view.members().size() == servers.size();
         });
     }

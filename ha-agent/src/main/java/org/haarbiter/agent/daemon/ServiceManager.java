@@ -3,7 +3,9 @@ package org.haarbiter.agent.daemon;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.haarbiter.common.os.DaemonThreads;
@@ -11,11 +13,12 @@ import org.haarbiter.common.systemd.SystemdNotifier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The systemd unit that this process runs in, and its stop hook. The hook is queried from systemd, which knows the
- * effective unit including drop-ins; an environment variable could remain set after the hook was removed. This process
- * must be the unit's main process. Thread-safe.
+ * What guards this process: its systemd unit, or {@code ha-agent watchdog} through each agent's {@link WatchdogClient}.
+ *
+ * <p>The unit's stop hook is queried from systemd, which knows the effective unit including drop-ins; an environment
+ * variable could remain set after the hook was removed. This process must be the unit's main process. Thread-safe.
  */
-final class SystemdUnit {
+final class ServiceManager {
     /** The environment variable that names the unit. The unit sets it with {@code Environment=HA_AGENT_UNIT=%n}. */
     static final String UNIT_VARIABLE = "HA_AGENT_UNIT";
 
@@ -24,27 +27,31 @@ final class SystemdUnit {
     private static final int MAX_OUTPUT_BYTES = 64 * 1024;
 
     /**
-     * The result of querying systemd for the stop hook.
+     * What a unit or a watchdog process does for an agent.
      *
-     * @param problem why the hook is ineffective; null if it is effective
+     * @param watchdogMillis the time after which a hung agent is killed; 0 if it is not
+     * @param problem why the server is not fenced after the agent's exit; null if it is
+     * @param systemd false for a watchdog process
      */
-    record HookStatus(@Nullable String problem) {}
+    record Protection(long watchdogMillis, @Nullable String problem, boolean systemd) {}
 
     private final SystemdNotifier notifier;
     private final String unit;
     private final long pid;
     private final Path settings;
-    private volatile @Nullable HookStatus hook;
+    private final List<WatchdogClient> clients = new CopyOnWriteArrayList<>();
+    private volatile @Nullable Protection unitProtection;
+    private volatile boolean ready;
 
-    private SystemdUnit(SystemdNotifier notifier, String unit, long pid, Path settings) {
+    private ServiceManager(SystemdNotifier notifier, String unit, long pid, Path settings) {
         this.notifier = notifier;
         this.unit = unit;
         this.pid = pid;
         this.settings = settings;
     }
 
-    static SystemdUnit none() {
-        return new SystemdUnit(SystemdNotifier.none(), "", 0, Path.of(""));
+    static ServiceManager none() {
+        return new ServiceManager(SystemdNotifier.none(), "", 0, Path.of(""));
     }
 
     /**
@@ -52,8 +59,8 @@ final class SystemdUnit {
      *
      * @param settings the settings path passed to this process; the hook must use the same path
      */
-    static SystemdUnit of(Map<String, String> environment, long pid, Path settings) {
-        SystemdUnit unit = new SystemdUnit(
+    static ServiceManager of(Map<String, String> environment, long pid, Path settings) {
+        ServiceManager unit = new ServiceManager(
                 SystemdNotifier.of(environment, pid), environment.getOrDefault(UNIT_VARIABLE, ""), pid, settings);
         if (unit.notifier.isEnabled()) {
             DaemonThreads.create("systemd-unit-poller", unit::pollHook).start();
@@ -65,15 +72,56 @@ final class SystemdUnit {
         return notifier;
     }
 
-    /** Null before the first query, and without a service manager. */
+    /** Null before the first query, and without systemd. */
     @Nullable
-    HookStatus hook() {
-        return hook;
+    Protection unitProtection() {
+        return unitProtection;
+    }
+
+    /** Sends this process's keep-alives to the client too, until it is removed. */
+    void add(WatchdogClient client) {
+        clients.add(client);
+    }
+
+    void remove(WatchdogClient client) {
+        clients.remove(client);
+    }
+
+    /** Reports that startup is complete, which starts the watchdog timeout. */
+    void notifyReady() {
+        notifier.notifyReady();
+        ready = true;
+    }
+
+    boolean isReady() {
+        return ready;
+    }
+
+    /** Records that the monitored thread has made progress. Never blocks. */
+    void keepAlive(long nowNanos) {
+        notifier.keepAlive(nowNanos);
+        if (ready) {
+            for (WatchdogClient client : clients) {
+                client.keepAlive(nowNanos);
+            }
+        }
+    }
+
+    /** The shortest time without a {@link #keepAlive} after which this process is killed, in ms; 0 if there is none. */
+    long watchdogMillis() {
+        long shortest = notifier.watchdogMillis();
+        for (WatchdogClient client : clients) {
+            long millis = client.watchdogMillis();
+            if (millis > 0 && (shortest == 0 || millis < shortest)) {
+                shortest = millis;
+            }
+        }
+        return shortest;
     }
 
     private void pollHook() {
         while (true) {
-            hook = new HookStatus(queryHook());
+            unitProtection = new Protection(notifier.watchdogMillis(), queryHook(), true);
             LockSupport.parkNanos(this, QUERY_INTERVAL_NANOS);
         }
     }
