@@ -1,5 +1,6 @@
 package org.haarbiter.agent.daemon;
 
+import org.haarbiter.common.transport.HostNames;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -60,6 +61,7 @@ public final class AgentMain {
 
     /** Runs the agent; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
+HostNames.limitCaching();
         Invocation invocation = new DaemonCommandLine(
                         "ha-agent",
                         USAGE,

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.daemon;
 
+import org.haarbiter.common.transport.HostNames;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -69,7 +70,9 @@ final class RunningAgent {
         if (tls != null) {
             tls.warmUp();
         }
-        this.lock = acquireLock(settings);
+        // Before the engine resolves the name. No waiting: an earlier agent may have left a lease that only the stop hook ends.
+HostNames.requireLocal(settings.identity().agent());
+this.lock = acquireLock(settings);
         Engine engine;
         try {
             watchdogClient.start();

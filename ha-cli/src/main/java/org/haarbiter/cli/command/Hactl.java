@@ -1,5 +1,6 @@
 package org.haarbiter.cli.command;
 
+import org.haarbiter.common.transport.HostNames;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -214,6 +215,7 @@ public final class Hactl {
 
     /** Runs one command and exits with its exit code. */
     public static void main(String[] arguments) {
+HostNames.limitCaching();
         System.exit(run(CliEnvironment.ofProcess(), arguments));
     }
 

@@ -322,6 +322,8 @@ public final class LinkClient implements AutoCloseable {
     private final class Handler extends SimpleChannelInboundHandler<LinkFrame> {
         private @Nullable String reason;
         private int idleTicks;
+private long recheckedNanos = ticker.nanos();
+private boolean rechecking;
 
         /** The last full heartbeat sent. */
         private @Nullable Heartbeat baseHeartbeat;
@@ -398,9 +400,9 @@ public final class LinkClient implements AutoCloseable {
          */
         private void tick(ChannelHandlerContext context) {
             if (!context.channel().isActive()) {
-                return;
-            }
-            idleTicks++;
+                return; }
+recheckName(context);
+idleTicks++;
             if ((long) idleTicks * settings.pingMillis() >= settings.readTimeoutMillis()) {
                 timedOut = true;
                 recordReason("nothing received for " + settings.readTimeoutMillis() + " ms");
@@ -413,7 +415,29 @@ public final class LinkClient implements AutoCloseable {
             scheduleTick(context);
         }
 
-        /** Encodes a message for this connection, as a delta if only the progress values have changed. */
+        /** A stale answer may have led to another master or agent, which would keep the connection alive. */
+private void recheckName(ChannelHandlerContext context) {
+long nowNanos = ticker.nanos();
+if (rechecking || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS) || remote.numeric()
+|| !(context.channel().remoteAddress() instanceof InetSocketAddress peer)) {
+return;
+}
+recheckedNanos = nowNanos;
+rechecking = true;
+linkLoop.resolvers().execute(() -> {
+InetAddress moved = HostNames.newAddress(remote.host(), peer.getAddress());
+Frames.execute(loop, () -> {
+rechecking = false;
+if (moved != null) {
+address = moved;
+recordReason("its name no longer resolves to " + peer.getAddress().getHostAddress());
+var unused = context.close();
+}
+});
+});
+}
+
+/** Encodes a message for this connection, as a delta if only the progress values have changed. */
         private LinkFrame frame(OutgoingMessage outgoing) {
             Heartbeat heartbeat = outgoing.heartbeat;
             LinkFrame delta =

@@ -31,7 +31,8 @@ public record EmbeddedDnsSettings(
         SortedMap<String, List<String>> nameServers,
         SortedMap<String, List<String>> sitesByRegion)
         implements DnsSettings {
-    private static final Pattern IP_LITERAL = Pattern.compile("[0-9a-fA-F.:]+");
+    private static final String EXTERNAL = "external";
+private static final Pattern IP_LITERAL = Pattern.compile("[0-9a-fA-F.:]+");
 
     /** Copies the collections. */
     public EmbeddedDnsSettings {
@@ -58,13 +59,14 @@ public record EmbeddedDnsSettings(
                 "must name " + zone + ", the zone of section dns, and no other");
         TreeMap<String, List<String>> nameServers = new TreeMap<>();
         section.stringMap("name-servers").forEach((host, addresses) -> {
-            List<String> addressList = List.of(addresses.strip().split("[ ,]+", -1));
+            // A name outside the zone gets no address records, so it may follow a master whose address changes.
+List<String> addressList = host.endsWith(".") && addresses.equals(EXTERNAL) ? List.of() : List.of(addresses.strip().split("[ ,]+", -1));
             section.check(
                     addressList.stream()
                             .allMatch(address -> IP_LITERAL.matcher(address).matches()),
                     "name-servers",
                     host + ": " + addresses,
-                    "must be the server's IP address, or a comma-separated list of them");
+                    "must be the server's IP address, or a comma-separated list of them; for a name outside the zone, which ends with a dot, it may be '" + EXTERNAL + "'");
             nameServers.put(host, addressList);
         });
         section.check(

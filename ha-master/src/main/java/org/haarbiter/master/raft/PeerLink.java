@@ -1,5 +1,6 @@
 package org.haarbiter.master.raft;
 
+import org.haarbiter.common.transport.HostNames;
 import com.alipay.sofa.jraft.error.ConnectionFailureException;
 import com.alipay.sofa.jraft.error.InvokeTimeoutException;
 import com.alipay.sofa.jraft.error.RemotingException;
@@ -68,6 +69,10 @@ final class PeerLink {
     private boolean failureLogged;
     private boolean mismatchLogged;
     private int missedPings;
+private long recheckedNanos = System.nanoTime();
+
+/** Cleared by the lookup's thread. */
+private volatile boolean rechecking;
 
     /** The generation last sent on the current connection. */
     private long sentGeneration;
@@ -276,9 +281,27 @@ final class PeerLink {
             current.close();
             return;
         }
-        missedPings++;
-        sendGeneration(current);
-    }
+        missedPings++; sendGeneration(current);
+recheckName(current); }
+
+/** A stale answer may have led to another master, which responds to pings but rejects the Raft requests for this one. */
+private void recheckName(Channel current) {
+long nowNanos = System.nanoTime();
+if (rechecking || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS) || peer.numeric()
+|| !(current.remoteAddress() instanceof InetSocketAddress remote)) {
+return;
+}
+recheckedNanos = nowNanos;
+rechecking = true;
+transport.resolve(() -> {
+InetAddress moved = HostNames.newAddress(peer.host(), remote.getAddress());
+rechecking = false;
+if (moved != null) {
+LOG.info("master {} has moved to {}; reconnecting", peer, moved.getHostAddress());
+current.close();
+}
+});
+}
 
     private void sendGeneration(Channel target) {
         GenerationRequest request = GenerationRequest.newBuilder()

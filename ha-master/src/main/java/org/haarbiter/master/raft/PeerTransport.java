@@ -40,6 +40,9 @@ final class PeerTransport implements AutoCloseable {
     private final RaftSettings settings;
     private final MultiThreadIoEventLoopGroup group;
     private final ExecutorService blockingExecutor;
+
+/** At most two lookups per link are pending, and one that hangs delays no other work. */
+private final ExecutorService resolvers = Executors.newCachedThreadPool(new DefaultThreadFactory("raft-resolver", true));
     private final PeerServer server;
     private final GenerationGuard generations;
     private final Map<HostPort, PeerLink> links = new ConcurrentHashMap<>();
@@ -125,12 +128,12 @@ final class PeerTransport implements AutoCloseable {
     }
 
     void resolve(Runnable lookup) {
-        runBlocking(lookup);
+        runOn(resolvers, lookup);
     }
 
-    private void runBlocking(Runnable task) {
-        try {
-            blockingExecutor.execute(task);
+    private void runBlocking(Runnable task) { runOn(blockingExecutor, task); }
+
+private void runOn(ExecutorService executor, Runnable task) { try { executor.execute(task);
         } catch (RejectedExecutionException e) {
             LOG.debug("the transport of {} is closed", settings.self(), e);
         }
@@ -160,7 +163,8 @@ final class PeerTransport implements AutoCloseable {
     public void close() {
         links.values().forEach(PeerLink::close);
         server.shutdown();
-        blockingExecutor.shutdownNow();
+        resolvers.shutdownNow();
+blockingExecutor.shutdownNow();
         group.shutdownGracefully(QUIET_MILLIS, CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
                 .awaitUninterruptibly(CLOSE_TIMEOUT_MILLIS);
     }

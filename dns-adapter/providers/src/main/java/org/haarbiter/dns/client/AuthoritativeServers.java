@@ -1,5 +1,7 @@
 package org.haarbiter.dns.client;
 
+import java.net.UnknownHostException;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -44,7 +46,7 @@ public final class AuthoritativeServers implements AutoCloseable {
      * Creates the reader without sending any query.
      *
      * @param zone the zone's absolute name
-     * @param servers the servers, as IP addresses rather than host names
+     * @param servers the servers; a host name is resolved at each read-back
      * @param epochTtlSeconds the required TTL of epoch records
      */
     public AuthoritativeServers(Name zone, List<HostPort> servers, int epochTtlSeconds) {
@@ -83,12 +85,12 @@ public final class AuthoritativeServers implements AutoCloseable {
                     closed
                             ? CompletableFuture.completedFuture(Collections.nCopies(validGroups.size(), CLOSED))
                             : CompletableFuture.supplyAsync(
-                                    () -> ZoneReader.readAll(server, validGroups, null, deadline), readers));
+                                    () -> read(server, validGroups, deadline), readers));
         }
         for (int serverIndex = 0; serverIndex < servers.size(); serverIndex++) {
             HostPort server = servers.get(serverIndex);
             Iterator<RecordComparison> comparisons =
-                    responses.get(serverIndex).join().iterator(); // completes by the deadline
+                    responses.get(serverIndex).join().iterator(); // completes by the deadline, or by that of the resolver
             for (int i = 0; i < desired.size(); i++) {
                 GroupRecords group = records.get(i);
                 if (group == null) {
@@ -109,7 +111,16 @@ public final class AuthoritativeServers implements AutoCloseable {
         return results;
     }
 
-    /** Stops sending queries; queries in flight run until their timeout. */
+    private static List<RecordComparison> read(HostPort server, List<GroupRecords> groups, long deadlineNanos) {
+try {
+HostPort address = server.numeric() ? server : new HostPort(InetAddress.getByName(server.host()).getHostAddress(), server.port());
+return ZoneReader.readAll(address, groups, null, deadlineNanos);
+} catch (UnknownHostException e) {
+return Collections.nCopies(groups.size(), RecordComparison.failedReply("its name cannot be resolved", null));
+}
+}
+
+/** Stops sending queries; queries in flight run until their timeout. */
     @Override
     public void close() {
         closed = true;

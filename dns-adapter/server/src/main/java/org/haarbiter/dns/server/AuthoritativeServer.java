@@ -1,5 +1,6 @@
 package org.haarbiter.dns.server;
 
+import org.haarbiter.common.transport.HostNames;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
@@ -158,7 +159,7 @@ public final class AuthoritativeServer implements AutoCloseable {
             }
             List<InetAddress> localAddresses = new ArrayList<>();
             for (HostPort endpoint : settings.listen()) {
-                InetAddress address = Address.getByAddress(endpoint.host());
+                InetAddress address = HostNames.requireLocal(endpoint);
                 localAddresses.add(address);
                 listen(new InetSocketAddress(address, endpoint.port()));
             }

@@ -1,5 +1,7 @@
 package org.haarbiter.agent.engine.redis;
 
+import org.haarbiter.common.transport.HostNames;
+import java.net.InetAddress;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -25,6 +27,9 @@ final class RedisConnections {
     private final @Nullable SSLContext remoteTls;
     private final RedisChangeLog changeLog = new RedisChangeLog();
     private final Set<Long> ownIds = ConcurrentHashMap.newKeySet();
+
+/** Resolved once: a fence must not wait for a resolver, and a stale answer must not lead to another member's server. */
+private volatile @Nullable InetAddress localAddress;
 
     /**
      * Loads the TLS files, if any are configured.
@@ -60,11 +65,12 @@ final class RedisConnections {
             tls.reload();
             context = tls.clientContext();
         }
-        return new RedisConnection(
-                this,
-                ResumableSocket.connect(
-                        settings.address(),
-                        context,
+        InetAddress resolved = localAddress;
+if (resolved == null) {
+resolved = HostNames.requireLocal(settings.address());
+localAddress = resolved;
+}
+return new RedisConnection( this, ResumableSocket.connect( settings.address(), resolved, context,
                         tlsSettings != null && tlsSettings.verifyHost(),
                         null,
                         deadlineNanos));

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.net.InetAddress;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -51,11 +52,16 @@ final class ResumableSocket extends Socket {
             @Nullable ReplySizeLimit sizeLimit,
             long deadlineNanos)
             throws IOException {
-        Socket plain = new Socket();
+return connect(address, InetAddress.getByName(address.host()), tls, verifyHost, sizeLimit, deadlineNanos);
+}
+
+/** Connects to an address that is already resolved. TLS verifies the host of {@code address}. */
+static ResumableSocket connect(HostPort address, InetAddress resolved, @Nullable SSLContext tls, boolean verifyHost, @Nullable ReplySizeLimit sizeLimit, long deadlineNanos) throws IOException {
+Socket plain = new Socket();
         try {
             plain.setTcpNoDelay(true);
             plain.setKeepAlive(true);
-            plain.connect(new InetSocketAddress(address.host(), address.port()), remainingMillis(deadlineNanos));
+            plain.connect(new InetSocketAddress(resolved, address.port()), remainingMillis(deadlineNanos));
             plain.setSoTimeout(remainingMillis(deadlineNanos));
             return new ResumableSocket(
                     tls == null ? plain : startTls(plain, address, tls, verifyHost), sizeLimit, deadlineNanos);

@@ -1,0 +1,63 @@
+package org.haarbiter.common.transport;
+
+import org.jspecify.annotations.Nullable;
+import java.io.IOException;
+import java.net.BindException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.net.UnknownHostException;
+import java.security.Security;
+import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.slf4j.LoggerFactory;
+
+/** Lookups of host names whose addresses change at a restart, as in containers. Thread-safe; every lookup blocks. */
+public final class HostNames {
+    /** How often a connected link checks that its host name still resolves to the address that it is connected to. */
+    public static final long RECHECK_MILLIS = 2_000;
+
+    private HostNames() {}
+
+    /** Makes the JVM cache answers and failures for 1 s, instead of 30 s and 10 s. Effective only before the first lookup. */
+    public static void limitCaching() {
+        Security.setProperty("networkaddress.cache.ttl", "1");
+        Security.setProperty("networkaddress.cache.negative.ttl", "1");
+    }
+
+    /** The host's address if it no longer resolves to the old one. Null if it still does, or if the lookup fails. */
+public static @Nullable InetAddress newAddress(String host, InetAddress old) { try { List<InetAddress> addresses = List.of(InetAddress.getAllByName(host));
+return addresses.contains(old) ? null : addresses.get(0);
+        } catch (UnknownHostException e) {
+            LoggerFactory.getLogger(HostNames.class).debug("cannot resolve {}", host, e);
+            return null;
+        }
+    }
+
+    /**
+     * Resolves an address that must be one of this host. An IP address is not checked.
+     *
+     * @throws IOException if the name does not resolve, or resolves to another host; the message is for operators
+     */
+    public static InetAddress requireLocal(HostPort address) throws IOException {
+        String remedy = "; correct the name, or try again when DNS has this host's address";
+        InetAddress resolved;
+        try {
+            resolved = InetAddress.getByName(address.host());
+        } catch (UnknownHostException e) {
+            throw new IOException("own address " + address + ": the name cannot be resolved" + remedy, e);
+        }
+        if (address.numeric()) {
+            return resolved;
+        }
+        try (Socket socket = new Socket()) {
+            socket.bind(new InetSocketAddress(resolved, 0));
+            return resolved;
+        } catch (BindException e) {
+            throw new IOException(
+                    "own address " + address + ": the name resolves to " + resolved.getHostAddress()
+                            + ", which is not an address of this host" + remedy,
+                    e);
+        }
+    }
+}
