@@ -1,5 +1,6 @@
 package org.haarbiter.agent.core;
 
+import org.haarbiter.common.model.HostPort;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -399,7 +400,12 @@ public final class AgentCore {
         fencing.setLastRenewalBound(nanos);
     }
 
-    /** Records that the epoch has been persisted to disk. */
+    /** Records that a source's host name has moved to another address. A replica of that source then reconnects. */
+public void onSourceMoved(HostPort source) {
+reconciler.onSourceMoved(source);
+}
+
+/** Records that the epoch has been persisted to disk. */
     public void onEpochPersisted(long epoch) {
         grantor.onEpochPersisted(epoch);
     }

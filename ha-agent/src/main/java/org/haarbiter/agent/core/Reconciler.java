@@ -1,5 +1,6 @@
 package org.haarbiter.agent.core;
 
+import org.haarbiter.common.model.HostPort;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineCapabilities;
@@ -41,7 +42,13 @@ final class Reconciler {
     /** True if a partial response confirmed the fence or drain, and no response has included the server's position since. */
     private boolean fencedPositionStale;
 
-    private @Nullable Step lastFollow;
+    /** A source whose host name has moved, until the server has reconnected. */
+private @Nullable HostPort movedSource;
+
+/** True if the name has moved since the last follow step was issued, which may have connected to the old address. */
+private boolean movedDuringStep;
+
+private @Nullable Step lastFollow;
 
     private @Nullable Step lastStep;
     private long retryNanos = Long.MIN_VALUE;
@@ -200,7 +207,13 @@ final class Reconciler {
         }
     }
 
-    /** Records that the process has exited, so pending commands to it no longer matter. */
+    /** See {@link AgentCore#onSourceMoved}. */
+void onSourceMoved(HostPort source) {
+movedSource = source;
+movedDuringStep = true;
+}
+
+/** Records that the process has exited, so pending commands to it no longer matter. */
     void onProcessExit() {
         state = state.afterExit();
     }
@@ -277,6 +290,7 @@ final class Reconciler {
         state = state.beforeStep(step);
         if (step instanceof Step.Follow) {
             completeness.onFollow();
+movedDuringStep = false;
         }
         runningStep = step;
         return step;
@@ -304,10 +318,10 @@ final class Reconciler {
             case DRAINED -> state.fencedEpoch() == goal.epoch() ? null : new Step.Drain(goal.epoch());
             case KILLED -> new Step.Kill(goal.epoch());
             case REPLICA -> {
-                Step.Follow follow = new Step.Follow(
-                        goal.epoch(), new FollowRequest(Objects.requireNonNull(goal.source()), goal.sendsAcks()));
-                boolean converged = lastFollow instanceof Step.Follow before
-                        && before.request().equals(follow.request())
+                HostPort source = Objects.requireNonNull(goal.source());
+boolean reconnect = source.equals(movedSource);
+Step.Follow follow = new Step.Follow(goal.epoch(), new FollowRequest(source, goal.sendsAcks(), reconnect));
+boolean converged = !reconnect && lastFollow instanceof Step.Follow before && before.request().source().equals(source) && before.request().sendsAcks() == goal.sendsAcks()
                         && replicatesFromSource(server, goal)
                         && server.sendsAcks() == goal.sendsAcks()
                         && !server.writable();
@@ -461,7 +475,10 @@ final class Reconciler {
                 }
             }
             case SET_REQUIRED_ACKS -> acks.recordRequiredAcks(((Step.SetRequiredAcks) step).requiredAcks(), nowNanos);
-            case FOLLOW -> lastFollow = step;
+            case FOLLOW -> {
+lastFollow = step;
+movedSource = movedDuringStep ? movedSource : null;
+}
             case REBUILD -> rebuilt = true;
             case FINISH_PROMOTION -> state = state.afterPromotionFinished(step.epoch());
             case FENCE -> {

@@ -82,6 +82,7 @@ public final class AgentNode implements AutoCloseable {
     private final CompletenessFile completenessFile;
     private final AgentLoop loop;
     private final ConnectivityChecker connectivityChecker;
+private final SourceNameWatcher sourceName = new SourceNameWatcher(this::onSourceMoved);
     private final StateDirectoryProbe stateProbe;
     private final AdoptionMarker adoption;
     private final PreparationRunner preparation;
@@ -277,6 +278,7 @@ public final class AgentNode implements AutoCloseable {
         Goal goal = core.goal();
         if (goal != null) {
             connectivityChecker.onGoal(goal);
+sourceName.watch(goal.source());
         }
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();
@@ -392,7 +394,11 @@ public final class AgentNode implements AutoCloseable {
         return mastersConnected() + " of " + masters.size() + " masters connected; " + serverStatus;
     }
 
-    private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
+    private void onSourceMoved(HostPort source) {
+loop.post(() -> core.onSourceMoved(source));
+}
+
+private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         // Called periodically for each other member, whose agent runs on the same host as its server.
         peers.expect(server.host());
         return engine.checkConnectivity(server, timeout);
@@ -544,6 +550,7 @@ public final class AgentNode implements AutoCloseable {
     public void close() {
         loop.close();
         connectivityChecker.close();
+sourceName.close();
         if (renewer != null) {
             renewer.close();
         }

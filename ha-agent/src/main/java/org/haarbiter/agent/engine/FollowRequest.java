@@ -7,5 +7,11 @@ import org.haarbiter.common.model.HostPort;
  *
  * @param source the server to replicate from
  * @param sendsAcks true if the replica must acknowledge what it receives
+ * @param reconnect true if an existing connection must be replaced, because the source's host name has moved to another address
  */
-public record FollowRequest(HostPort source, boolean sendsAcks) {}
+public record FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect) {
+/** A request that keeps an existing connection to the source. */
+public FollowRequest(HostPort source, boolean sendsAcks) {
+this(source, sendsAcks, false);
+}
+}

@@ -43,7 +43,7 @@ final class AgentScenario {
     private static final String VERBS =
             "agent, probe, heartbeat, response, wait, suspend, done, done-with, position, failed, exited,"
                     + " persisted, marker, renewed, peer-request, request-peer-lease, peer-response, stop, health,"
-                    + " grace-period, check-lease";
+                    + " grace-period, check-lease, source-moved";
 
     private static final MemberIdentity IDENTITY =
             new MemberIdentity("shop", "db1", "north", ScenarioServer.address("db1"), new HostPort("db1", 7401), true);
@@ -123,7 +123,11 @@ final class AgentScenario {
                 line.requireAtMost(1);
                 agent.onEpochPersisted(line.number(line.argument(0, "epoch"), "an epoch"));
             }
-            case "marker" -> {
+            case "source-moved" -> {
+line.requireAtMost(1);
+agent.onSourceMoved(new HostPort(line.argument(0, "source"), 3306));
+}
+case "marker" -> {
                 line.requireAtMost(1);
                 agent.markPreviouslyAdopted(
                         ScenarioServer.instance(line.number(line.argument(0, "process"), "a process number")));
@@ -465,9 +469,7 @@ final class AgentScenario {
         }
         if (step instanceof Step.Follow follow) {
             return text + " " + follow.request().source().host()
-                    + (follow.request().sendsAcks() ? ", sends acks" : "");
-        }
-        if (step instanceof Step.Rebuild rebuild) {
+                    + (follow.request().sendsAcks() ? ", sends acks" : "") + (follow.request().reconnect() ? ", reconnects" : ""); } if (step instanceof Step.Rebuild rebuild) {
             return text + " from " + rebuild.donor().host();
         }
         if (step instanceof Step.SetRequiredAcks setAcks) {

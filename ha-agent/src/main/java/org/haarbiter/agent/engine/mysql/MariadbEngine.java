@@ -819,10 +819,8 @@ public final class MariadbEngine extends SqlEngine {
             }
         } else if (sameSource) {
             boolean stopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
-            if (!semiSyncSql.isEmpty() && !stopped) {
-                stopReceiver(operation, deadline);
-            }
-            if (!semiSyncSql.isEmpty() || stopped || !status.applierRunning()) {
+            boolean restart = request.reconnect() || !semiSyncSql.isEmpty();
+if (restart && !stopped) { stopReceiver(operation, deadline); } if (restart || stopped || !status.applierRunning()) {
                 // Also after error 1236, which the server does not retry: the source has caught up by now, or soon
                 // will.
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);

@@ -578,7 +578,7 @@ final class RedisOperations {
             reconnects = 0;
             nextReconnectNanos = System.nanoTime() + RECONNECT_DELAY_NANOS;
             commands.add(replicaOf(request.source()));
-        } else if (shouldReconnect(snapshot.info())) {
+        } else if (request.reconnect() || shouldReconnect(snapshot.info())) {
             // Repeating REPLICAOF alone has no effect. The replication history is kept, so a partial resync follows.
             commands.add(STOP_REPLICATION);
             commands.add(replicaOf(request.source()));

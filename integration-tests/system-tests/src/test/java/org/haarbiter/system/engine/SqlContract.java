@@ -266,6 +266,22 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         assertThat(replicaStatus(replica, "_SSL_Verify_Server_Cert")).isEqualTo("Yes");
     }
 
+    @Test
+    void reconnectReplacesTheConnectionToTheSource() throws Exception {
+        startLosslessGroup(2);
+        SqlServer source = nodes.get(0).server;
+        EngineNode<SqlServer> replica = nodes.get(1);
+        String newestDumpThread = "SELECT COALESCE(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
+        long before = Polling.await("the replica is connected", EngineNode.TIMEOUT)
+                .until(() -> Long.parseLong(source.queryAsRoot(newestDumpThread)), id -> id > 0);
+
+        replica.engine.follow(new FollowRequest(source.address(), true, true), EngineNode.TIMEOUT);
+
+        Polling.await("the replica has a new connection", EngineNode.TIMEOUT)
+                .until(() -> Long.parseLong(source.queryAsRoot(newestDumpThread)) > before);
+        replica.await("replication", obs -> obs.receiving() && obs.sendsAcks());
+    }
+
     static boolean hasProblem(Observation obs, ProblemCode code) {
         return obs.problems().stream().anyMatch(problem -> problem.code() == code);
     }
