@@ -193,6 +193,18 @@ public final class Arbiter {
     }
 
     /**
+     * Records the result of this master's own lookup of a member's recorded host name.
+     *
+     * @param addresses the IP addresses; empty if the lookup failed, which changes nothing
+     */
+public void onHostResolved(String group, String host, SortedSet<String> addresses) {
+GroupTracker tracker = trackers.get(group);
+if (tracker != null && !addresses.isEmpty()) {
+tracker.onHostResolved(host, addresses);
+}
+}
+
+    /**
      * Records that the pre-switch hook has finished.
      *
      * @param startIndex the index of the log entry that started the switch or its preparation; a call for an earlier

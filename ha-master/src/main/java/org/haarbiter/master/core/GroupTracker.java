@@ -73,6 +73,10 @@ final class GroupTracker {
     private final SwitchTimes switchTimes = new SwitchTimes();
     private final RejoinBackoff rejoinBackoff = new RejoinBackoff();
 
+    /** The IP addresses of the members' host names, as resolved in this term. */
+    private final TreeMap<String, SortedSet<String>> resolvedHosts = new TreeMap<>();
+
+
     /** The group's replicated state; null until it is adopted. */
     private @Nullable Group adopted;
 
@@ -462,6 +466,8 @@ final class GroupTracker {
 
     /** Called when this master becomes the leader. It does not know what an earlier leader did in the meantime. */
     void onLeaderStarted() {
+// Another leader may have logged newer addresses.
+resolvedHosts.clear();
         backoff.reset();
         leaseGrantedNanos.clear();
         acksLoweredNanos = Long.MIN_VALUE;
@@ -548,8 +554,16 @@ final class GroupTracker {
     ServingMembers selectServing(GroupSnapshot snapshot) {
         long now = snapshot.nowNanos();
         boolean mayRejoin = now - servingRejoinNanos >= ServingSelector.REJOIN_DELAY_TIMEOUTS * heartbeatTimeoutNanos;
-        return ServingSelector.select(snapshot, mayRejoin, member -> rejoinBackoff.mayMove(member, now));
-    }
+        return ServingSelector.select(snapshot, mayRejoin, member -> rejoinBackoff.mayMove(member, now), resolvedHosts); }
+
+/** Records the addresses of a member's host name, and forgets the names that no member has any more. */
+void onHostResolved(String host, SortedSet<String> addresses) {
+Group group = adopted;
+if (group != null && !addresses.equals(resolvedHosts.put(host, addresses))) {
+resolvedHosts.keySet().retainAll(group.members().values().stream().map(member -> member.address().host()).toList());
+backoff().reset();
+}
+}
 
     /** The part of this tracker's state that is exposed to the rules. */
     GroupTimestamps timestamps(long nowNanos) {

@@ -1,5 +1,6 @@
 package org.haarbiter.master.daemon;
 
+import org.haarbiter.common.model.HostPort;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -163,8 +164,8 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
         for (Group group : after.changedSince(before)) {
             for (Member member : group.members().values()) {
                 // No DNS lookups on the decision thread.
-                InetAddress address = NetUtil.createInetAddressFromIpAddressString(
-                        member.address().host());
+                HostPort known = group.isResolvedByLeader(member.name()) ? group.clientAddressOf(member.name()) : member.address();
+InetAddress address = NetUtil.createInetAddressFromIpAddressString(known.host());
                 if (address != null) {
                     server.addKnownAddress(address);
                 }

@@ -132,6 +132,7 @@ public final class MasterNode implements AutoCloseable {
     private volatile @Nullable CertificateReloader certReloader;
     private final CollectorRegistry registry;
     private final DnsManager dns;
+private final MemberNameResolver memberNames = new MemberNameResolver(Ticker.SYSTEM.nanos());
     private final EndpointChecker endpointChecker = new EndpointChecker(Ticker.SYSTEM, RandomGenerator.getDefault());
     private final EndpointVoteCollector endpointVotes;
     private final @Nullable HookRunner hooks;
@@ -570,6 +571,7 @@ public final class MasterNode implements AutoCloseable {
     List<Problem> groupProblems(String group) {
         List<Problem> problems = new ArrayList<>(admission.problems(group));
         problems.addAll(dns.problems(group));
+problems.addAll(memberNames.problems(loop.group(group)));
         return problems;
     }
 
@@ -631,6 +633,7 @@ public final class MasterNode implements AutoCloseable {
         @Override
         public void onTick(Arbiter arbiter, long nowNanos) {
             dns.tick(nowNanos);
+memberNames.tick(arbiter, nowNanos);
             endpointVotes.tick(arbiter, nowNanos);
             if (isLeader) {
                 peerProblems.tick(nowNanos);
@@ -698,6 +701,7 @@ public final class MasterNode implements AutoCloseable {
         log.close();
         loop.close();
         endpointChecker.close();
+memberNames.close();
         dns.close();
         audit.close();
         if (certReloader != null) {

@@ -73,12 +73,11 @@ record SentinelGroup(
                     && lastReport.report().applying()
                     && primary.equals(lastReport.report().source());
             int priority = lastReport == null ? 100 : lastReport.report().priority();
-            replicas.add(new Replica(member.address(), !running || !inSync.contains(member), linkUp, priority));
+            replicas.add(new Replica(group.clientAddressOf(member.name()), !running || !inSync.contains(member), linkUp, priority));
         }
         return new SentinelGroup(
                 group.name(),
-                group.epoch(),
-                primary,
+                group.epoch(), group.clientAddressOf(group.primary()),
                 group.phase() instanceof Phase.Sealing,
                 replicas,
                 failoverBlocker);

@@ -77,7 +77,7 @@ public final class SentinelGroups implements SentinelCommandHandler.GroupSource 
         if (group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Promoting) {
             return;
         }
-        announcePrimary(group.name(), group.primaryMember().address());
+        announcePrimary(group.name(), group.clientAddressOf(group.primary()));
     }
 
     private void announcePrimary(String name, HostPort current) {

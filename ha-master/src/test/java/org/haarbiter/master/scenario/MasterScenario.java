@@ -85,7 +85,7 @@ final class MasterScenario {
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
-                    + " restart-without-log, apply, backup, restore, dns-repair, problems, dns";
+                    + " restart-without-log, apply, backup, restore, dns-repair, problems, dns, resolved";
 
     private static final MasterInfo MASTER_INFO = masterInfo(List.of());
 
@@ -282,6 +282,7 @@ final class MasterScenario {
             case "problems" -> printProblems(line);
             case "sources" -> printSources(line);
             case "dns" -> printDns(line);
+case "resolved" -> requireLeader(line).onHostResolved(GROUP, line.argument(0, "host"), new TreeSet<>(line.arguments().subList(1, line.arguments().size())));
             default -> throw line.error("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
         }
         evaluate();

@@ -121,8 +121,9 @@ public final class CandidateRanking {
      * IP address, no client relies on that name.
      */
     private static boolean hasUsableDnsAddress(GroupSnapshot snapshot, ReceivedReport lastReport) {
-        return !snapshot.adopted().primaryMember().address().numeric()
-                || lastReport.report().address().numeric();
+        Group group = snapshot.adopted();
+String member = lastReport.report().member();
+return !group.hasIpAddress(group.primary()) || (group.members().containsKey(member) && group.hasIpAddress(member));
     }
 
     private static boolean hasEnoughMemory(GroupSnapshot snapshot, ReceivedReport lastReport) {

@@ -13,8 +13,8 @@ import java.util.TreeSet;
  * so that every master derives a group's DNS records from the log alone. Immutable.
  *
  * @param healthy the members that respond, accept clients and keep up with the primary
- * @param hosts for each clustered member, the hosts at which its nodes serve clients. Other members serve at their own
- *     address
+ * @param hosts for each clustered member, the hosts at which its nodes serve clients; for each member that is recorded by host name, the
+ *     IP addresses that the name last resolved to. Other members serve at their own address
  */
 public record ServingMembers(SortedSet<String> healthy, SortedMap<String, SortedSet<String>> hosts) {
 
@@ -58,8 +58,8 @@ public record ServingMembers(SortedSet<String> healthy, SortedMap<String, Sorted
                 changes.add(member + " is back");
             }
         }
-        hosts.forEach((member, addresses) -> {
-            if (!addresses.equals(before.hosts.get(member))) {
+        before.hosts.keySet().stream().filter(member -> !hosts.containsKey(member)).forEach(member -> changes.add(member + " serves at its recorded address"));
+hosts.forEach((member, addresses) -> { if (!addresses.equals(before.hosts.get(member))) {
                 changes.add(member + " serves at " + String.join(", ", addresses));
             }
         });
