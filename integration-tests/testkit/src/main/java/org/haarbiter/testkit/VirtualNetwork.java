@@ -223,6 +223,17 @@ public final class VirtualNetwork implements AutoCloseable {
                 """.formatted(chains, jumps));
     }
 
+    /** Gives hosts other addresses in 127.77.0.0/24, by name, and clears all ARP caches. {@link Node#address} keeps the first one. */
+    public void renumber(Map<String, String> addresses) throws IOException {
+        StringBuilder script = new StringBuilder("set -e\n");
+        addresses.forEach((name, address) -> {
+            appendLine(script, ip, "-n", host(name).namespace, "-4 addr flush dev eth0");
+            appendLine(script, ip, "-n", host(name).namespace, "addr add", address + "/24", "dev eth0");
+        });
+        nodes.values().forEach(node -> appendLine(script, ip, "-n", node.namespace, "neigh flush dev eth0"));
+        Shell.run(List.of("sh"), script.toString());
+    }
+
     private static void appendLine(StringBuilder script, String... tokens) {
         script.append(String.join(" ", tokens)).append('\n');
     }
