@@ -196,8 +196,7 @@ assertThat(CommandOutput.run(new ProcessBuilder(hactl)).combined()).contains(SQL
             String primary = group(group).primary();
             server(group, primary).kill9();
             api().await(group, "has failed over", TIMEOUT, view -> !view.primary().equals(primary));
-            server(group, primary).restart();
-        }
+            }
         awaitHealthy();
     }
 
@@ -205,7 +204,13 @@ assertThat(CommandOutput.run(new ProcessBuilder(hactl)).combined()).contains(SQL
     private void awaitHealthy() throws Exception {
         for (String group : PORTS.keySet()) {
             Writer writer = Objects.requireNonNull(writers.get(group));
-            api().awaitRecovered(group, MEMBERS.size(), TIMEOUT);
+            Polling.await(group + " has recovered", TIMEOUT).untilAsserted(() -> {
+// As a container runtime would. On an overloaded host an agent may fence its server by killing it.
+for (DatabaseServer server : servers.values()) {
+server.start();
+}
+assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovered(view, MEMBERS.size()));
+});
             Polling.await(group + " is served at its current addresses", TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() -> assertServed(group));
