@@ -2,6 +2,7 @@ package org.haarbiter.system.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.BeforeEach;
 import org.haarbiter.testkit.cluster.CommandOutput;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.io.IOException;
@@ -51,7 +52,7 @@ import redis.clients.jedis.Jedis;
  */
 @Tag("servers")
 class HostNamesIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final List<String> MASTERS = List.of("m1", "m2", "m3");
     private static final List<String> MEMBERS = List.of("db1", "db2", "db3");
     private static final List<String> HOSTS =
@@ -71,15 +72,19 @@ class HostNamesIT {
     private Path workDir;
     private VirtualNetwork network;
 
-    @Test
-    void mastersAndMembersReturnAtNewAddressesWithoutAnOperator() throws Exception {
+    @BeforeEach
+void openNetwork() throws IOException {
         RootPrivileges.assumeNetworkNamespaces();
         workDir = WorkDirectories.create("ha-arbiter-names-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         List<String> all = Stream.concat(HOSTS.stream(), Stream.of(CLIENT)).toList();
-        try (VirtualNetwork opened = VirtualNetwork.open(all)) {
-            network = opened;
-            all.forEach(name -> addresses.put(name, opened.host(name).address()));
+        network = VirtualNetwork.open(all);
+}
+
+@Test
+void mastersAndMembersReturnAtNewAddressesWithoutAnOperator() throws Exception {
+try (VirtualNetwork opened = network) {
+opened.hosts().forEach(node -> addresses.put(node.name(), node.address()));
             try {
                 startCluster();
                 restartOneAtATime();
@@ -131,7 +136,7 @@ class HostNamesIT {
     /** A master, a replica, and then the primary, which gets the replica's old address. */
     private void restartOneAtATime() throws Exception {
         restart("m1", "127.77.0.101");
-        String freed = addresses.get("db3");
+        String freed = address("db3");
         long epoch = group(SQL).epoch();
         restart("db3", "127.77.0.102");
         assertThat(group(SQL).epoch()).isEqualTo(epoch);
@@ -170,7 +175,7 @@ class HostNamesIT {
         // Each host learns its own address. The masters' links then lead to the wrong masters.
         for (String host : HOSTS) {
             Map<String, String> view = new HashMap<>(old);
-            view.put(host, addresses.get(host));
+            view.put(host, address(host));
             publish(List.of(host), view);
         }
         for (String master : MASTERS) {
@@ -227,9 +232,9 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
         String primary = group(group).primary();
         List<String> replicas = MEMBERS.stream()
                 .filter(member -> !member.equals(primary))
-                .map(addresses::get)
+                .map(this::address)
                 .toList();
-        assertThat(onClient(() -> lookUp(group + "-rw"))).containsExactly(addresses.get(primary));
+        assertThat(onClient(() -> lookUp(group + "-rw"))).containsExactly(address(primary));
         assertThat(onClient(() -> lookUp(group + "-ro"))).containsExactlyInAnyOrderElementsOf(replicas);
         if (server(group, primary) instanceof MariadbServer sql) {
             assertThat(sql.queryAsRoot("SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS"
@@ -238,11 +243,11 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
             return;
         }
         assertThat(onClient(() -> {
-                    try (Jedis sentinel = new Jedis(addresses.get("m2"), SENTINEL_PORT)) {
+                    try (Jedis sentinel = new Jedis(address("m2"), SENTINEL_PORT)) {
                         return sentinel.sentinelGetMasterAddrByName(group);
                     }
                 }))
-                .containsExactly(addresses.get(primary), Integer.toString(port(group)));
+                .containsExactly(address(primary), Integer.toString(port(group)));
     }
 
     /** Writes through the group's write name, on a new connection after every failure. */
@@ -457,7 +462,11 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
         };
     }
 
-    private Path log(String host) {
+    private String address(String host) {
+return Objects.requireNonNull(addresses.get(host));
+}
+
+private Path log(String host) {
         return workDir.resolve(host).resolve("log");
     }
 
@@ -467,7 +476,7 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
     }
 
     private List<String> lookUp(String name) throws IOException {
-        return DnsQuery.query(new HostPort(addresses.get("m2"), DNS_PORT), name + ".ha.test.", "A");
+        return DnsQuery.query(new HostPort(address("m2"), DNS_PORT), name + ".ha.test.", "A");
     }
 
     private <T> T onClient(Callable<T> task) throws Exception {
@@ -476,7 +485,7 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
 
     private ArbiterApi api() {
         return new ArbiterApi(
-                MASTERS.stream().map(master -> new HostPort(addresses.get(master), ADMIN_PORT)).toList(),
+                MASTERS.stream().map(master -> new HostPort(address(master), ADMIN_PORT)).toList(),
                 network.host(CLIENT));
     }
 
