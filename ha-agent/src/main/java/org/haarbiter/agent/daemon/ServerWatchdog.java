@@ -44,7 +44,7 @@ final class ServerWatchdog {
     private final Consumer<AgentSettings> fence;
     private final ServerSocketChannel listener;
     private final Selector selector;
-    private String lastRefusal = "";
+    private String lastRejection = "";
 
     /**
      * Listens in the state directory.
@@ -177,22 +177,22 @@ final class ServerWatchdog {
         String line = connection.readLine(CONNECT_MILLIS);
         Hello hello = line == null ? null : Hello.parse(line);
         if (hello == null) {
-            return refuse(connection, "received no valid greeting from the agent");
+            return reject(connection, "received no valid greeting from the agent");
         }
         AgentSettings current = settings.get();
         Hello own = Hello.of(current);
         if (!hello.namespaces().equals(own.namespaces())) {
-            return refuse(connection, "runs in another pid or network namespace than the agent");
+            return reject(connection, "runs in another pid or network namespace than the agent");
         }
         if (!hello.settings().equals(own.settings())) {
-            return refuse(connection, "has other settings than the agent (group, member, address, timing or server)");
+            return reject(connection, "has other settings than the agent (group, member, address, timing or server)");
         }
         ServerProcess process = open(hello.pid());
         if (process != null && process.killProblem() != null) {
             process.close();
-            return refuse(connection, "may not kill the agent, which is PID 1 or runs as another user");
+            return reject(connection, "may not kill the agent, which is PID 1 or runs as another user");
         }
-        lastRefusal = "";
+        lastRejection = "";
         LOG.info(
                 "guarding the agent (pid {}) with a timeout of {} ms",
                 hello.pid(),
@@ -212,10 +212,10 @@ final class ServerWatchdog {
         }
     }
 
-    private @Nullable Agent refuse(WatchdogConnection connection, String reason) {
+    private @Nullable Agent reject(WatchdogConnection connection, String reason) {
         connection.send(reason);
-        if (!reason.equals(lastRefusal)) {
-            lastRefusal = reason;
+        if (!reason.equals(lastRejection)) {
+            lastRejection = reason;
             LOG.error("the agent is not guarded: this watchdog {}", reason);
         }
         return null;

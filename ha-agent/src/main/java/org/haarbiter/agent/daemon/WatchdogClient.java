@@ -23,6 +23,11 @@ final class WatchdogClient {
     /** Longer than the watchdog retries a fence. */
     private static final long FENCE_WAIT_MILLIS = StopHook.TIMEOUT.toMillis() + 10_000;
 
+    /** Set by the agent's image: a missing watchdog is then a problem, too. */
+    private static final boolean REQUIRED = Boolean.parseBoolean(System.getenv("HA_AGENT_WATCHDOG_REQUIRED"));
+
+    private static final @Nullable String ABSENT = REQUIRED ? "is not running" : null;
+
     private final AgentSettings settings;
     private final Path socket;
     private final int timeoutMillis;
@@ -82,7 +87,7 @@ final class WatchdogClient {
             }
             return opened;
         } catch (IOException e) {
-            disconnected(Files.exists(socket) ? "is not reachable (" + e.getMessage() + ")" : null);
+            disconnected(Files.exists(socket) ? "is not reachable (" + e.getMessage() + ")" : ABSENT);
             return null;
         }
     }
@@ -102,7 +107,7 @@ final class WatchdogClient {
                 current = connect();
             } else {
                 current = null;
-                disconnected(null);
+                disconnected(ABSENT);
             }
         }
     }

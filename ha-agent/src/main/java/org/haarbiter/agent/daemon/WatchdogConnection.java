@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 /**
  * One end of the connection between an agent and {@code ha-agent watchdog}, and the rules that both share. The agent
  * sends a {@link Hello}, then {@link #PING} lines, which the watchdog echoes, and {@link #STOPPED} after a graceful
- * stop. Any other line from the watchdog is its reason for refusing the agent. One thread may read while others write
+ * stop. Any other line from the watchdog is its reason for rejecting the agent. One thread may read while others write
  * or close.
  */
 final class WatchdogConnection implements AutoCloseable {

@@ -92,7 +92,7 @@ public final class WatchdogReporter {
         return status;
     }
 
-    /** A warning if a watchdog process was set up for this agent, but does not guard it now; otherwise null. */
+    /** A warning if a watchdog process was set up for this agent or is required, but does not guard it now; otherwise null. */
     @Nullable
     Problem problem() {
         ServiceManager.Protection protection = protection();
@@ -102,7 +102,7 @@ public final class WatchdogReporter {
                         ProblemCode.AGENT_NOT_GUARDED,
                         "Nothing fences the server if its agent exits or hangs: " + protection.problem() + ".",
                         "Run the watchdog container (ha-agent watchdog) with the agent's user, settings, volumes, and pid"
-                                + " and network namespaces. If it was removed on purpose, delete its socket.");
+                                + " and network namespaces.");
     }
 
     /** A watchdog process counts unless it fails and there is a systemd unit. */

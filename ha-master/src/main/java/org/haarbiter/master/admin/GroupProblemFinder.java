@@ -109,14 +109,6 @@ final class GroupProblemFinder {
         if (group != null && readiness != null && readiness.blockers().isEmpty()) {
             findBlockedWritesAfterFailover(group);
         }
-        Problem unguarded = group == null ? null : new GuaranteeDescriber(observed).unguardedPrimary(group);
-        // The agent's own report names the cause.
-        if (unguarded != null
-                && problems.stream()
-                        .noneMatch(problem -> problem.code() == unguarded.code()
-                                && problem.subject().equals(unguarded.subject()))) {
-            problems.add(unguarded);
-        }
         problems.replaceAll(problem -> problem.subject().isEmpty() ? problem.withSubject(name) : problem);
         problems.sort(Problem.WORST_FIRST);
         return new Diagnosis(state, problems);

@@ -4,7 +4,6 @@ import java.util.HashMap;
 import java.util.Map;
 import org.haarbiter.common.api.GroupState;
 import org.haarbiter.common.api.GroupSummary;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.Arbiter;
 
 /**
@@ -51,8 +50,7 @@ public final class GroupSummaryCache {
         GroupSummary summary = new GroupViewBuilder(arbiter, masterInfo, group, nowNanos, timestampMillis).summary();
         if (isEnabled(arbiter)
                 && summary.state().equals(GroupState.OK.label())
-                // A whole fleet may be unguarded permanently.
-                && summary.problems().stream().allMatch(problem -> problem.code() == ProblemCode.AGENT_NOT_GUARDED)) {
+                && summary.problems().isEmpty()) {
             healthyGroups.put(group, new CachedSummary(summary, nowNanos));
         } else {
             healthyGroups.remove(group);

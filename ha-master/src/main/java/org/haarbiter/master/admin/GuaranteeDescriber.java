@@ -5,7 +5,6 @@ import java.util.List;
 import java.util.SortedMap;
 import org.haarbiter.common.api.WhyView.Guarantee;
 import org.haarbiter.common.model.Problem;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -198,7 +197,8 @@ final class GuaranteeDescriber {
     }
 
     private Guarantee agentFailure(Group adoptedGroup) {
-        boolean survived = isProtectedBySealing(adoptedGroup) || fencesInTime(primaryWatchdog(adoptedGroup));
+        boolean sealed = adoptedGroup.isLosslessByAcks() && adoptedGroup.requiredAcks() > 0;
+        boolean survived = sealed || fencesInTime(primaryWatchdog(adoptedGroup));
         String protection = agentLossProtection(adoptedGroup);
         return new Guarantee(
                 "Primary's agent fails",
@@ -206,27 +206,6 @@ final class GuaranteeDescriber {
                 survived ? failoverLoss(adoptedGroup) : "writes on the old primary, if split brain occurs",
                 !survived,
                 Character.toUpperCase(protection.charAt(0)) + protection.substring(1) + ".");
-    }
-
-    /** A problem if the group relies on a watchdog for its primary's agent, and that agent reports none in time. */
-    @Nullable
-    Problem unguardedPrimary(Group adoptedGroup) {
-        WatchdogStatus watchdog = primaryWatchdog(adoptedGroup);
-        if (watchdog == null || fencesInTime(watchdog) || isProtectedBySealing(adoptedGroup)) {
-            return null;
-        }
-        return Problem.info(
-                        ProblemCode.AGENT_NOT_GUARDED,
-                        "The primary may keep accepting writes if its agent exits or hangs: "
-                                + describeWatchdog(watchdog) + ".",
-                        watchdog.kind() == WatchdogStatus.Kind.LATE
-                                ? "Use a timing profile with a longer lease, or lower WatchdogSec in the systemd unit."
-                                : "Run the agent in its systemd unit, or beside a watchdog container (ha-agent watchdog).")
-                .withSubject(adoptedGroup.primary());
-    }
-
-    private static boolean isProtectedBySealing(Group adoptedGroup) {
-        return adoptedGroup.isLosslessByAcks() && adoptedGroup.requiredAcks() > 0;
     }
 
     /** The watchdog of the primary's agent; null if there is no recent report. */

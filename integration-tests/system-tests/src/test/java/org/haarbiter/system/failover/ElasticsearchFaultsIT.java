@@ -15,7 +15,6 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
-import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.system.RootPrivileges;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.ElasticsearchCluster;
@@ -316,8 +315,7 @@ class ElasticsearchFaultsIT {
     private static ElasticsearchCluster awaitRecovered(TestCluster cluster) {
         await(cluster, "has recovered and has no problems", group -> {
             cluster.servers().group().servers().forEach(ElasticsearchFaultsIT::restartExitedNodes);
-            return ArbiterApi.isRecovered(group, 2)
-                    && group.problems().stream().allMatch(problem -> problem.code() == ProblemCode.AGENT_NOT_GUARDED);
+            return ArbiterApi.isRecovered(group, 2) && group.problems().isEmpty();
         });
         return (ElasticsearchCluster) cluster.awaitPrimary(TIMEOUT);
     }

@@ -300,9 +300,7 @@ class GettingStartedIT {
         api.await(group, "is healthy", TIMEOUT, view -> {
             servers.stream().filter(server -> !server.isAlive()).forEach(GettingStartedIT::restart);
             return view.state().equals("ok")
-                    && view.problems().stream()
-                            .allMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN
-                                    || problem.code() == ProblemCode.AGENT_NOT_GUARDED)
+                    && view.problems().stream().allMatch(problem -> problem.code() == ProblemCode.FAILOVER_COOLDOWN)
                     && view.members().size() == servers.size();
         });
     }

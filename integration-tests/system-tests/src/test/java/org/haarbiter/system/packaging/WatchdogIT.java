@@ -56,7 +56,6 @@ class WatchdogIT {
                     cluster.agents().configFile(server.name()).toString());
             try (ChildProcess watchdog =
                     new ChildProcess("watchdog", cluster.topology().clientHost(), command, log)) {
-                assertThat(check(cluster)).contains("AGENT_NOT_GUARDED", "ha-agent watchdog");
                 watchdog.start();
                 awaitGuarded(cluster);
 
