@@ -1,6 +1,5 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.common.model.HostPort;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
@@ -12,6 +11,7 @@ import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Leases;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseRequest;
@@ -401,11 +401,11 @@ public final class AgentCore {
     }
 
     /** Records that a source's host name has moved to another address. A replica of that source then reconnects. */
-public void onSourceMoved(HostPort source) {
-reconciler.onSourceMoved(source);
-}
+    public void onSourceMoved(HostPort source) {
+        reconciler.onSourceMoved(source);
+    }
 
-/** Records that the epoch has been persisted to disk. */
+    /** Records that the epoch has been persisted to disk. */
     public void onEpochPersisted(long epoch) {
         grantor.onEpochPersisted(epoch);
     }

@@ -1,6 +1,5 @@
 package org.haarbiter.agent.core;
 
-import org.haarbiter.common.model.HostPort;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineCapabilities;
@@ -8,6 +7,7 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
@@ -43,12 +43,12 @@ final class Reconciler {
     private boolean fencedPositionStale;
 
     /** A source whose host name has moved, until the server has reconnected. */
-private @Nullable HostPort movedSource;
+    private @Nullable HostPort movedSource;
 
-/** True if the name has moved since the last follow step was issued, which may have connected to the old address. */
-private boolean movedDuringStep;
+    /** True if the name has moved since the last follow step was issued, which may have connected to the old address. */
+    private boolean movedDuringStep;
 
-private @Nullable Step lastFollow;
+    private @Nullable Step lastFollow;
 
     private @Nullable Step lastStep;
     private long retryNanos = Long.MIN_VALUE;
@@ -208,12 +208,12 @@ private @Nullable Step lastFollow;
     }
 
     /** See {@link AgentCore#onSourceMoved}. */
-void onSourceMoved(HostPort source) {
-movedSource = source;
-movedDuringStep = true;
-}
+    void onSourceMoved(HostPort source) {
+        movedSource = source;
+        movedDuringStep = true;
+    }
 
-/** Records that the process has exited, so pending commands to it no longer matter. */
+    /** Records that the process has exited, so pending commands to it no longer matter. */
     void onProcessExit() {
         state = state.afterExit();
     }
@@ -290,7 +290,7 @@ movedDuringStep = true;
         state = state.beforeStep(step);
         if (step instanceof Step.Follow) {
             completeness.onFollow();
-movedDuringStep = false;
+            movedDuringStep = false;
         }
         runningStep = step;
         return step;
@@ -319,9 +319,13 @@ movedDuringStep = false;
             case KILLED -> new Step.Kill(goal.epoch());
             case REPLICA -> {
                 HostPort source = Objects.requireNonNull(goal.source());
-boolean reconnect = source.equals(movedSource);
-Step.Follow follow = new Step.Follow(goal.epoch(), new FollowRequest(source, goal.sendsAcks(), reconnect));
-boolean converged = !reconnect && lastFollow instanceof Step.Follow before && before.request().source().equals(source) && before.request().sendsAcks() == goal.sendsAcks()
+                boolean reconnect = source.equals(movedSource);
+                Step.Follow follow =
+                        new Step.Follow(goal.epoch(), new FollowRequest(source, goal.sendsAcks(), reconnect));
+                boolean converged = !reconnect
+                        && lastFollow instanceof Step.Follow before
+                        && before.request().source().equals(source)
+                        && before.request().sendsAcks() == goal.sendsAcks()
                         && replicatesFromSource(server, goal)
                         && server.sendsAcks() == goal.sendsAcks()
                         && !server.writable();
@@ -476,9 +480,9 @@ boolean converged = !reconnect && lastFollow instanceof Step.Follow before && be
             }
             case SET_REQUIRED_ACKS -> acks.recordRequiredAcks(((Step.SetRequiredAcks) step).requiredAcks(), nowNanos);
             case FOLLOW -> {
-lastFollow = step;
-movedSource = movedDuringStep ? movedSource : null;
-}
+                lastFollow = step;
+                movedSource = movedDuringStep ? movedSource : null;
+            }
             case REBUILD -> rebuilt = true;
             case FINISH_PROMOTION -> state = state.afterPromotionFinished(step.epoch());
             case FENCE -> {

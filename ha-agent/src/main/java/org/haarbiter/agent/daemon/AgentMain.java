@@ -1,6 +1,5 @@
 package org.haarbiter.agent.daemon;
 
-import org.haarbiter.common.transport.HostNames;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +16,7 @@ import org.haarbiter.common.os.DaemonCommandLine.Run;
 import org.haarbiter.common.os.DaemonCommandLine.Syntax;
 import org.haarbiter.common.os.SignalHandlers;
 import org.haarbiter.common.settings.SettingsException;
+import org.haarbiter.common.transport.HostNames;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -61,7 +61,7 @@ public final class AgentMain {
 
     /** Runs the agent; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
-HostNames.limitCaching();
+        HostNames.limitCaching();
         Invocation invocation = new DaemonCommandLine(
                         "ha-agent",
                         USAGE,

@@ -82,7 +82,7 @@ public final class AgentNode implements AutoCloseable {
     private final CompletenessFile completenessFile;
     private final AgentLoop loop;
     private final ConnectivityChecker connectivityChecker;
-private final SourceNameWatcher sourceName = new SourceNameWatcher(this::onSourceMoved);
+    private final SourceNameWatcher sourceName = new SourceNameWatcher(this::onSourceMoved);
     private final StateDirectoryProbe stateProbe;
     private final AdoptionMarker adoption;
     private final PreparationRunner preparation;
@@ -278,7 +278,7 @@ private final SourceNameWatcher sourceName = new SourceNameWatcher(this::onSourc
         Goal goal = core.goal();
         if (goal != null) {
             connectivityChecker.onGoal(goal);
-sourceName.watch(goal.source());
+            sourceName.watch(goal.source());
         }
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();
@@ -395,10 +395,10 @@ sourceName.watch(goal.source());
     }
 
     private void onSourceMoved(HostPort source) {
-loop.post(() -> core.onSourceMoved(source));
-}
+        loop.post(() -> core.onSourceMoved(source));
+    }
 
-private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
+    private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         // Called periodically for each other member, whose agent runs on the same host as its server.
         peers.expect(server.host());
         return engine.checkConnectivity(server, timeout);
@@ -550,7 +550,7 @@ private @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duratio
     public void close() {
         loop.close();
         connectivityChecker.close();
-sourceName.close();
+        sourceName.close();
         if (renewer != null) {
             renewer.close();
         }

@@ -1,6 +1,5 @@
 package org.haarbiter.agent.daemon;
 
-import org.haarbiter.common.transport.HostNames;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -22,6 +21,7 @@ import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateMetrics;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.transport.HostNames;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,9 +70,10 @@ final class RunningAgent {
         if (tls != null) {
             tls.warmUp();
         }
-        // Before the engine resolves the name. No waiting: an earlier agent may have left a lease that only the stop hook ends.
-HostNames.requireLocal(settings.identity().agent());
-this.lock = acquireLock(settings);
+        // Before the engine resolves the name. No waiting: an earlier agent may have left a lease that only the stop
+        // hook ends.
+        HostNames.requireLocal(settings.identity().agent());
+        this.lock = acquireLock(settings);
         Engine engine;
         try {
             watchdogClient.start();

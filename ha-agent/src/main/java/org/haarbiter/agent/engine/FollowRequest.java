@@ -10,8 +10,8 @@ import org.haarbiter.common.model.HostPort;
  * @param reconnect true if an existing connection must be replaced, because the source's host name has moved to another address
  */
 public record FollowRequest(HostPort source, boolean sendsAcks, boolean reconnect) {
-/** A request that keeps an existing connection to the source. */
-public FollowRequest(HostPort source, boolean sendsAcks) {
-this(source, sendsAcks, false);
-}
+    /** A request that keeps an existing connection to the source. */
+    public FollowRequest(HostPort source, boolean sendsAcks) {
+        this(source, sendsAcks, false);
+    }
 }

@@ -124,10 +124,10 @@ final class AgentScenario {
                 agent.onEpochPersisted(line.number(line.argument(0, "epoch"), "an epoch"));
             }
             case "source-moved" -> {
-line.requireAtMost(1);
-agent.onSourceMoved(new HostPort(line.argument(0, "source"), 3306));
-}
-case "marker" -> {
+                line.requireAtMost(1);
+                agent.onSourceMoved(new HostPort(line.argument(0, "source"), 3306));
+            }
+            case "marker" -> {
                 line.requireAtMost(1);
                 agent.markPreviouslyAdopted(
                         ScenarioServer.instance(line.number(line.argument(0, "process"), "a process number")));
@@ -469,7 +469,10 @@ case "marker" -> {
         }
         if (step instanceof Step.Follow follow) {
             return text + " " + follow.request().source().host()
-                    + (follow.request().sendsAcks() ? ", sends acks" : "") + (follow.request().reconnect() ? ", reconnects" : ""); } if (step instanceof Step.Rebuild rebuild) {
+                    + (follow.request().sendsAcks() ? ", sends acks" : "")
+                    + (follow.request().reconnect() ? ", reconnects" : "");
+        }
+        if (step instanceof Step.Rebuild rebuild) {
             return text + " from " + rebuild.donor().host();
         }
         if (step instanceof Step.SetRequiredAcks setAcks) {

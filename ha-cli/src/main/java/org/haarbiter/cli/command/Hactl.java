@@ -1,6 +1,5 @@
 package org.haarbiter.cli.command;
 
-import org.haarbiter.common.transport.HostNames;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,6 +14,7 @@ import org.haarbiter.cli.client.Clusters;
 import org.haarbiter.cli.output.ProblemPrinter;
 import org.haarbiter.cli.output.TablePrinter;
 import org.haarbiter.cli.output.YamlText;
+import org.haarbiter.common.transport.HostNames;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -215,7 +215,7 @@ public final class Hactl {
 
     /** Runs one command and exits with its exit code. */
     public static void main(String[] arguments) {
-HostNames.limitCaching();
+        HostNames.limitCaching();
         System.exit(run(CliEnvironment.ofProcess(), arguments));
     }
 

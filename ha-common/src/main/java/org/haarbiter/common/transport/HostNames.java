@@ -1,6 +1,5 @@
 package org.haarbiter.common.transport;
 
-import org.jspecify.annotations.Nullable;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetAddress;
@@ -10,6 +9,7 @@ import java.net.UnknownHostException;
 import java.security.Security;
 import java.util.List;
 import org.haarbiter.common.model.HostPort;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /** Lookups of host names whose addresses change at a restart, as in containers. Thread-safe; every lookup blocks. */
@@ -26,8 +26,10 @@ public final class HostNames {
     }
 
     /** The host's address if it no longer resolves to the old one. Null if it still does, or if the lookup fails. */
-public static @Nullable InetAddress newAddress(String host, InetAddress old) { try { List<InetAddress> addresses = List.of(InetAddress.getAllByName(host));
-return addresses.contains(old) ? null : addresses.get(0);
+    public static @Nullable InetAddress newAddress(String host, InetAddress old) {
+        try {
+            List<InetAddress> addresses = List.of(InetAddress.getAllByName(host));
+            return addresses.contains(old) ? null : addresses.get(0);
         } catch (UnknownHostException e) {
             LoggerFactory.getLogger(HostNames.class).debug("cannot resolve {}", host, e);
             return null;

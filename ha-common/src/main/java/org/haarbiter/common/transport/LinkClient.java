@@ -322,8 +322,8 @@ public final class LinkClient implements AutoCloseable {
     private final class Handler extends SimpleChannelInboundHandler<LinkFrame> {
         private @Nullable String reason;
         private int idleTicks;
-private long recheckedNanos = ticker.nanos();
-private boolean rechecking;
+        private long recheckedNanos = ticker.nanos();
+        private boolean rechecking;
 
         /** The last full heartbeat sent. */
         private @Nullable Heartbeat baseHeartbeat;
@@ -400,9 +400,10 @@ private boolean rechecking;
          */
         private void tick(ChannelHandlerContext context) {
             if (!context.channel().isActive()) {
-                return; }
-recheckName(context);
-idleTicks++;
+                return;
+            }
+            recheckName(context);
+            idleTicks++;
             if ((long) idleTicks * settings.pingMillis() >= settings.readTimeoutMillis()) {
                 timedOut = true;
                 recordReason("nothing received for " + settings.readTimeoutMillis() + " ms");
@@ -416,28 +417,31 @@ idleTicks++;
         }
 
         /** A stale answer may have led to another master or agent, which would keep the connection alive. */
-private void recheckName(ChannelHandlerContext context) {
-long nowNanos = ticker.nanos();
-if (rechecking || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS) || remote.numeric()
-|| !(context.channel().remoteAddress() instanceof InetSocketAddress peer)) {
-return;
-}
-recheckedNanos = nowNanos;
-rechecking = true;
-linkLoop.resolvers().execute(() -> {
-InetAddress moved = HostNames.newAddress(remote.host(), peer.getAddress());
-Frames.execute(loop, () -> {
-rechecking = false;
-if (moved != null) {
-address = moved;
-recordReason("its name no longer resolves to " + peer.getAddress().getHostAddress());
-var unused = context.close();
-}
-});
-});
-}
+        private void recheckName(ChannelHandlerContext context) {
+            long nowNanos = ticker.nanos();
+            if (rechecking
+                    || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS)
+                    || remote.numeric()
+                    || !(context.channel().remoteAddress() instanceof InetSocketAddress peer)) {
+                return;
+            }
+            recheckedNanos = nowNanos;
+            rechecking = true;
+            linkLoop.resolvers().execute(() -> {
+                InetAddress moved = HostNames.newAddress(remote.host(), peer.getAddress());
+                Frames.execute(loop, () -> {
+                    rechecking = false;
+                    if (moved != null) {
+                        address = moved;
+                        recordReason("its name no longer resolves to "
+                                + peer.getAddress().getHostAddress());
+                        var unused = context.close();
+                    }
+                });
+            });
+        }
 
-/** Encodes a message for this connection, as a delta if only the progress values have changed. */
+        /** Encodes a message for this connection, as a delta if only the progress values have changed. */
         private LinkFrame frame(OutgoingMessage outgoing) {
             Heartbeat heartbeat = outgoing.heartbeat;
             LinkFrame delta =

@@ -197,12 +197,12 @@ public final class Arbiter {
      *
      * @param addresses the IP addresses; empty if the lookup failed, which changes nothing
      */
-public void onHostResolved(String group, String host, SortedSet<String> addresses) {
-GroupTracker tracker = trackers.get(group);
-if (tracker != null && !addresses.isEmpty()) {
-tracker.onHostResolved(host, addresses);
-}
-}
+    public void onHostResolved(String group, String host, SortedSet<String> addresses) {
+        GroupTracker tracker = trackers.get(group);
+        if (tracker != null && !addresses.isEmpty()) {
+            tracker.onHostResolved(host, addresses);
+        }
+    }
 
     /**
      * Records that the pre-switch hook has finished.

@@ -76,7 +76,6 @@ final class GroupTracker {
     /** The IP addresses of the members' host names, as resolved in this term. */
     private final TreeMap<String, SortedSet<String>> resolvedHosts = new TreeMap<>();
 
-
     /** The group's replicated state; null until it is adopted. */
     private @Nullable Group adopted;
 
@@ -466,8 +465,8 @@ final class GroupTracker {
 
     /** Called when this master becomes the leader. It does not know what an earlier leader did in the meantime. */
     void onLeaderStarted() {
-// Another leader may have logged newer addresses.
-resolvedHosts.clear();
+        // Another leader may have logged newer addresses.
+        resolvedHosts.clear();
         backoff.reset();
         leaseGrantedNanos.clear();
         acksLoweredNanos = Long.MIN_VALUE;
@@ -554,16 +553,21 @@ resolvedHosts.clear();
     ServingMembers selectServing(GroupSnapshot snapshot) {
         long now = snapshot.nowNanos();
         boolean mayRejoin = now - servingRejoinNanos >= ServingSelector.REJOIN_DELAY_TIMEOUTS * heartbeatTimeoutNanos;
-        return ServingSelector.select(snapshot, mayRejoin, member -> rejoinBackoff.mayMove(member, now), resolvedHosts); }
+        return ServingSelector.select(snapshot, mayRejoin, member -> rejoinBackoff.mayMove(member, now), resolvedHosts);
+    }
 
-/** Records the addresses of a member's host name, and forgets the names that no member has any more. */
-void onHostResolved(String host, SortedSet<String> addresses) {
-Group group = adopted;
-if (group != null && !addresses.equals(resolvedHosts.put(host, addresses))) {
-resolvedHosts.keySet().retainAll(group.members().values().stream().map(member -> member.address().host()).toList());
-backoff().reset();
-}
-}
+    /** Records the addresses of a member's host name, and forgets the names that no member has any more. */
+    void onHostResolved(String host, SortedSet<String> addresses) {
+        Group group = adopted;
+        if (group != null && !addresses.equals(resolvedHosts.put(host, addresses))) {
+            resolvedHosts
+                    .keySet()
+                    .retainAll(group.members().values().stream()
+                            .map(member -> member.address().host())
+                            .toList());
+            backoff().reset();
+        }
+    }
 
     /** The part of this tracker's state that is exposed to the rules. */
     GroupTimestamps timestamps(long nowNanos) {

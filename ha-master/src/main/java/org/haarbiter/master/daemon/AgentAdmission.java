@@ -1,6 +1,5 @@
 package org.haarbiter.master.daemon;
 
-import org.haarbiter.common.model.HostPort;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -11,6 +10,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.Problem;
@@ -164,8 +164,10 @@ final class AgentAdmission implements LinkServerListener, AutoCloseable {
         for (Group group : after.changedSince(before)) {
             for (Member member : group.members().values()) {
                 // No DNS lookups on the decision thread.
-                HostPort known = group.isResolvedByLeader(member.name()) ? group.clientAddressOf(member.name()) : member.address();
-InetAddress address = NetUtil.createInetAddressFromIpAddressString(known.host());
+                HostPort known = group.isResolvedByLeader(member.name())
+                        ? group.clientAddressOf(member.name())
+                        : member.address();
+                InetAddress address = NetUtil.createInetAddressFromIpAddressString(known.host());
                 if (address != null) {
                     server.addKnownAddress(address);
                 }

@@ -1,22 +1,20 @@
 package org.haarbiter.master.daemon;
 
-import org.haarbiter.master.dns.EmbeddedDnsSettings;
-import org.haarbiter.common.model.MasterAddresses;
-import org.haarbiter.common.model.HostPort;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
-import java.util.Objects;
-import java.util.List;
-import org.haarbiter.common.transport.HostNames;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.haarbiter.common.logging.Logging;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.os.DaemonCommandLine;
 import org.haarbiter.common.os.DaemonCommandLine.Exit;
 import org.haarbiter.common.os.DaemonCommandLine.Invocation;
@@ -25,7 +23,9 @@ import org.haarbiter.common.os.DaemonCommandLine.Syntax;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.systemd.SystemdNotifier;
 import org.haarbiter.common.tls.TlsContext;
+import org.haarbiter.common.transport.HostNames;
 import org.haarbiter.dns.DnsProvider;
+import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.raft.JraftNode;
 import org.haarbiter.master.raft.RaftStartException;
 import org.jspecify.annotations.Nullable;
@@ -67,16 +67,16 @@ public final class MasterMain {
             """;
 
     /** The time for which Kubernetes' DNS caches an answer by default, and a margin. Below the unit's TimeoutStartSec. */
-private static final int OWN_NAME_TIMEOUT_SECONDS = 40;
+    private static final int OWN_NAME_TIMEOUT_SECONDS = 40;
 
-private static final String CHECK = "check";
+    private static final String CHECK = "check";
     private static final String DRY_RUN = "--dry-run";
 
     private MasterMain() {}
 
     /** Runs the master; see the usage text for the arguments. */
     public static void main(String[] arguments) throws InterruptedException {
-HostNames.limitCaching();
+        HostNames.limitCaching();
         if (MasterSetup.handles(arguments)) {
             Logging.configure();
             System.exit(MasterSetup.run(
@@ -157,8 +157,9 @@ HostNames.limitCaching();
         SystemdNotifier systemd =
                 SystemdNotifier.of(System.getenv(), ProcessHandle.current().pid());
         MasterNode node;
-        try { awaitOwnNames(settings, log);
-node = new MasterNode(
+        try {
+            awaitOwnNames(settings, log);
+            node = new MasterNode(
                     settings,
                     settingsFile,
                     openDnsProvider(settings),
@@ -201,31 +202,37 @@ node = new MasterNode(
     }
 
     /** Waits until this master's host names resolve to this host, which takes a few seconds in a new container. */
-private static void awaitOwnNames(MasterSettings settings, Logger log) throws IOException, InterruptedException {
-MasterAddresses self = settings.self();
-MasterSettings.Dns dns = settings.dns();
-List<HostPort> dnsAddresses = dns != null && dns.provider() instanceof EmbeddedDnsSettings embedded ? embedded.server().listen() : List.of();
-List<HostPort> addresses = Stream.concat(Stream.of(self.raft(), self.agents(), self.admin(), self.sentinel(), self.join()), dnsAddresses.stream()).filter(Objects::nonNull).toList();
-long startNanos = System.nanoTime();
-for (boolean first = true; ; first = false) {
-try {
-for (HostPort address : addresses) {
-HostNames.requireLocal(address);
-}
-return;
-} catch (IOException e) {
-if (System.nanoTime() - startNanos >= TimeUnit.SECONDS.toNanos(OWN_NAME_TIMEOUT_SECONDS)) {
-throw e;
-}
-if (first) {
-log.warn("waiting up to {} s for DNS: {}", OWN_NAME_TIMEOUT_SECONDS, e.getMessage());
-}
-TimeUnit.MILLISECONDS.sleep(250);
-}
-}
-}
+    private static void awaitOwnNames(MasterSettings settings, Logger log) throws IOException, InterruptedException {
+        MasterAddresses self = settings.self();
+        MasterSettings.Dns dns = settings.dns();
+        List<HostPort> dnsAddresses = dns != null && dns.provider() instanceof EmbeddedDnsSettings embedded
+                ? embedded.server().listen()
+                : List.of();
+        List<HostPort> addresses = Stream.concat(
+                        Stream.of(self.raft(), self.agents(), self.admin(), self.sentinel(), self.join()),
+                        dnsAddresses.stream())
+                .filter(Objects::nonNull)
+                .toList();
+        long startNanos = System.nanoTime();
+        for (boolean first = true; ; first = false) {
+            try {
+                for (HostPort address : addresses) {
+                    HostNames.requireLocal(address);
+                }
+                return;
+            } catch (IOException e) {
+                if (System.nanoTime() - startNanos >= TimeUnit.SECONDS.toNanos(OWN_NAME_TIMEOUT_SECONDS)) {
+                    throw e;
+                }
+                if (first) {
+                    log.warn("waiting up to {} s for DNS: {}", OWN_NAME_TIMEOUT_SECONDS, e.getMessage());
+                }
+                TimeUnit.MILLISECONDS.sleep(250);
+            }
+        }
+    }
 
-private static @Nullable DnsProvider openDnsProvider(MasterSettings settings) {
+    private static @Nullable DnsProvider openDnsProvider(MasterSettings settings) {
         MasterSettings.Dns dnsSettings = settings.dns();
         return dnsSettings == null ? null : dnsSettings.provider().open();
     }

@@ -132,7 +132,7 @@ public final class MasterNode implements AutoCloseable {
     private volatile @Nullable CertificateReloader certReloader;
     private final CollectorRegistry registry;
     private final DnsManager dns;
-private final MemberNameResolver memberNames = new MemberNameResolver(Ticker.SYSTEM.nanos());
+    private final MemberNameResolver memberNames = new MemberNameResolver(Ticker.SYSTEM.nanos());
     private final EndpointChecker endpointChecker = new EndpointChecker(Ticker.SYSTEM, RandomGenerator.getDefault());
     private final EndpointVoteCollector endpointVotes;
     private final @Nullable HookRunner hooks;
@@ -571,7 +571,7 @@ private final MemberNameResolver memberNames = new MemberNameResolver(Ticker.SYS
     List<Problem> groupProblems(String group) {
         List<Problem> problems = new ArrayList<>(admission.problems(group));
         problems.addAll(dns.problems(group));
-problems.addAll(memberNames.problems(loop.group(group)));
+        problems.addAll(memberNames.problems(loop.group(group)));
         return problems;
     }
 
@@ -633,7 +633,7 @@ problems.addAll(memberNames.problems(loop.group(group)));
         @Override
         public void onTick(Arbiter arbiter, long nowNanos) {
             dns.tick(nowNanos);
-memberNames.tick(arbiter, nowNanos);
+            memberNames.tick(arbiter, nowNanos);
             endpointVotes.tick(arbiter, nowNanos);
             if (isLeader) {
                 peerProblems.tick(nowNanos);
@@ -701,7 +701,7 @@ memberNames.tick(arbiter, nowNanos);
         log.close();
         loop.close();
         endpointChecker.close();
-memberNames.close();
+        memberNames.close();
         dns.close();
         audit.close();
         if (certReloader != null) {

@@ -6,6 +6,7 @@ import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
@@ -13,7 +14,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.Objects;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.os.DaemonThreads;
@@ -63,9 +63,16 @@ final class MemberNameResolver implements AutoCloseable {
         }
     }
 
-    
     /** Discards lookups after {@link #close}, which the decision thread may outlive. */
-private final ExecutorService threads = new ThreadPoolExecutor(THREADS, THREADS, 0, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), DaemonThreads.factory("member-resolver"), new ThreadPoolExecutor.DiscardPolicy());
+    private final ExecutorService threads = new ThreadPoolExecutor(
+            THREADS,
+            THREADS,
+            0,
+            TimeUnit.SECONDS,
+            new LinkedBlockingQueue<>(),
+            DaemonThreads.factory("member-resolver"),
+            new ThreadPoolExecutor.DiscardPolicy());
+
     private final Map<Key, Lookup> lookups = new ConcurrentHashMap<>();
     private final Map<Key, SortedSet<String>> results = new ConcurrentHashMap<>();
     private long scannedNanos;
@@ -85,7 +92,8 @@ private final ExecutorService threads = new ThreadPoolExecutor(THREADS, THREADS,
         scannedNanos = nowNanos;
         ClusterState state = arbiter.state();
         lookups.entrySet()
-                .removeIf(entry -> !entry.getValue().running && !(arbiter.isLeader() && isRecorded(state, entry.getKey())));
+                .removeIf(entry ->
+                        !entry.getValue().running && !(arbiter.isLeader() && isRecorded(state, entry.getKey())));
         if (!arbiter.isLeader()) {
             return;
         }
@@ -93,7 +101,10 @@ private final ExecutorService threads = new ThreadPoolExecutor(THREADS, THREADS,
             for (Member member : group.members().values()) {
                 if (group.isResolvedByLeader(member.name())) {
                     startIfDue(
-                            new Key(group.name(), member.name(), member.address().host()),
+                            new Key(
+                                    group.name(),
+                                    member.name(),
+                                    member.address().host()),
                             arbiter.reportsOf(group.name()).get(member.name()),
                             nowNanos);
                 }
@@ -113,7 +124,8 @@ private final ExecutorService threads = new ThreadPoolExecutor(THREADS, THREADS,
             lookup.instance = lastReport.report().instance();
             lookup.restartedNanos = nowNanos;
         }
-        long intervalNanos = nowNanos - lookup.restartedNanos < FAST_PERIOD_NANOS ? FAST_INTERVAL_NANOS : INTERVAL_NANOS;
+        long intervalNanos =
+                nowNanos - lookup.restartedNanos < FAST_PERIOD_NANOS ? FAST_INTERVAL_NANOS : INTERVAL_NANOS;
         if (!lookup.running && nowNanos - lookup.startedNanos >= intervalNanos) {
             lookup.running = true;
             lookup.startedNanos = nowNanos;

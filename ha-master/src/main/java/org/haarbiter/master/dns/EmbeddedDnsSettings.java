@@ -32,7 +32,7 @@ public record EmbeddedDnsSettings(
         SortedMap<String, List<String>> sitesByRegion)
         implements DnsSettings {
     private static final String EXTERNAL = "external";
-private static final Pattern IP_LITERAL = Pattern.compile("[0-9a-fA-F.:]+");
+    private static final Pattern IP_LITERAL = Pattern.compile("[0-9a-fA-F.:]+");
 
     /** Copies the collections. */
     public EmbeddedDnsSettings {
@@ -60,13 +60,16 @@ private static final Pattern IP_LITERAL = Pattern.compile("[0-9a-fA-F.:]+");
         TreeMap<String, List<String>> nameServers = new TreeMap<>();
         section.stringMap("name-servers").forEach((host, addresses) -> {
             // A name outside the zone gets no address records, so it may follow a master whose address changes.
-List<String> addressList = host.endsWith(".") && addresses.equals(EXTERNAL) ? List.of() : List.of(addresses.strip().split("[ ,]+", -1));
+            List<String> addressList = host.endsWith(".") && addresses.equals(EXTERNAL)
+                    ? List.of()
+                    : List.of(addresses.strip().split("[ ,]+", -1));
             section.check(
                     addressList.stream()
                             .allMatch(address -> IP_LITERAL.matcher(address).matches()),
                     "name-servers",
                     host + ": " + addresses,
-                    "must be the server's IP address, or a comma-separated list of them; for a name outside the zone, which ends with a dot, it may be '" + EXTERNAL + "'");
+                    "must be the server's IP address, or a comma-separated list of them; for a name outside the zone, which ends with a dot, it may be '"
+                            + EXTERNAL + "'");
             nameServers.put(host, addressList);
         });
         section.check(

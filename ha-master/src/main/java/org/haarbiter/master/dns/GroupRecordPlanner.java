@@ -56,7 +56,9 @@ public record GroupRecordPlanner(String writeName, String readName, int ttlSecon
                 problems.add(Problem.warning(
                                 ProblemCode.MEMBER_WITHOUT_IP_ADDRESS,
                                 "No DNS record can point to "
-                                        + group.hostsOf(member).first() + ", which the leader has not resolved to an IP address.", "Make the name resolvable on the masters' hosts, or use an IP address in 'address' in the agent's settings.")
+                                        + group.hostsOf(member).first()
+                                        + ", which the leader has not resolved to an IP address.",
+                                "Make the name resolvable on the masters' hosts, or use an IP address in 'address' in the agent's settings.")
                         .withSubject(member));
             }
         }

@@ -1,6 +1,5 @@
 package org.haarbiter.master.raft;
 
-import org.haarbiter.common.transport.HostNames;
 import com.alipay.sofa.jraft.error.ConnectionFailureException;
 import com.alipay.sofa.jraft.error.InvokeTimeoutException;
 import com.alipay.sofa.jraft.error.RemotingException;
@@ -39,6 +38,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationRequest;
 import org.haarbiter.common.protocol.GenerationResponse;
+import org.haarbiter.common.transport.HostNames;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,10 +69,10 @@ final class PeerLink {
     private boolean failureLogged;
     private boolean mismatchLogged;
     private int missedPings;
-private long recheckedNanos = System.nanoTime();
+    private long recheckedNanos = System.nanoTime();
 
-/** Cleared by the lookup's thread. */
-private volatile boolean rechecking;
+    /** Cleared by the lookup's thread. */
+    private volatile boolean rechecking;
 
     /** The generation last sent on the current connection. */
     private long sentGeneration;
@@ -281,27 +281,31 @@ private volatile boolean rechecking;
             current.close();
             return;
         }
-        missedPings++; sendGeneration(current);
-recheckName(current); }
+        missedPings++;
+        sendGeneration(current);
+        recheckName(current);
+    }
 
-/** A stale answer may have led to another master, which responds to pings but rejects the Raft requests for this one. */
-private void recheckName(Channel current) {
-long nowNanos = System.nanoTime();
-if (rechecking || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS) || peer.numeric()
-|| !(current.remoteAddress() instanceof InetSocketAddress remote)) {
-return;
-}
-recheckedNanos = nowNanos;
-rechecking = true;
-transport.resolve(() -> {
-InetAddress moved = HostNames.newAddress(peer.host(), remote.getAddress());
-rechecking = false;
-if (moved != null) {
-LOG.info("master {} has moved to {}; reconnecting", peer, moved.getHostAddress());
-current.close();
-}
-});
-}
+    /** A stale answer may have led to another master, which responds to pings but rejects the Raft requests for this one. */
+    private void recheckName(Channel current) {
+        long nowNanos = System.nanoTime();
+        if (rechecking
+                || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS)
+                || peer.numeric()
+                || !(current.remoteAddress() instanceof InetSocketAddress remote)) {
+            return;
+        }
+        recheckedNanos = nowNanos;
+        rechecking = true;
+        transport.resolve(() -> {
+            InetAddress moved = HostNames.newAddress(peer.host(), remote.getAddress());
+            rechecking = false;
+            if (moved != null) {
+                LOG.info("master {} has moved to {}; reconnecting", peer, moved.getHostAddress());
+                current.close();
+            }
+        });
+    }
 
     private void sendGeneration(Channel target) {
         GenerationRequest request = GenerationRequest.newBuilder()

@@ -41,8 +41,10 @@ final class PeerTransport implements AutoCloseable {
     private final MultiThreadIoEventLoopGroup group;
     private final ExecutorService blockingExecutor;
 
-/** At most two lookups per link are pending, and one that hangs delays no other work. */
-private final ExecutorService resolvers = Executors.newCachedThreadPool(new DefaultThreadFactory("raft-resolver", true));
+    /** At most two lookups per link are pending, and one that hangs delays no other work. */
+    private final ExecutorService resolvers =
+            Executors.newCachedThreadPool(new DefaultThreadFactory("raft-resolver", true));
+
     private final PeerServer server;
     private final GenerationGuard generations;
     private final Map<HostPort, PeerLink> links = new ConcurrentHashMap<>();
@@ -131,9 +133,13 @@ private final ExecutorService resolvers = Executors.newCachedThreadPool(new Defa
         runOn(resolvers, lookup);
     }
 
-    private void runBlocking(Runnable task) { runOn(blockingExecutor, task); }
+    private void runBlocking(Runnable task) {
+        runOn(blockingExecutor, task);
+    }
 
-private void runOn(ExecutorService executor, Runnable task) { try { executor.execute(task);
+    private void runOn(ExecutorService executor, Runnable task) {
+        try {
+            executor.execute(task);
         } catch (RejectedExecutionException e) {
             LOG.debug("the transport of {} is closed", settings.self(), e);
         }
@@ -164,7 +170,7 @@ private void runOn(ExecutorService executor, Runnable task) { try { executor.exe
         links.values().forEach(PeerLink::close);
         server.shutdown();
         resolvers.shutdownNow();
-blockingExecutor.shutdownNow();
+        blockingExecutor.shutdownNow();
         group.shutdownGracefully(QUIET_MILLIS, CLOSE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)
                 .awaitUninterruptibly(CLOSE_TIMEOUT_MILLIS);
     }

@@ -73,11 +73,13 @@ record SentinelGroup(
                     && lastReport.report().applying()
                     && primary.equals(lastReport.report().source());
             int priority = lastReport == null ? 100 : lastReport.report().priority();
-            replicas.add(new Replica(group.clientAddressOf(member.name()), !running || !inSync.contains(member), linkUp, priority));
+            replicas.add(new Replica(
+                    group.clientAddressOf(member.name()), !running || !inSync.contains(member), linkUp, priority));
         }
         return new SentinelGroup(
                 group.name(),
-                group.epoch(), group.clientAddressOf(group.primary()),
+                group.epoch(),
+                group.clientAddressOf(group.primary()),
                 group.phase() instanceof Phase.Sealing,
                 replicas,
                 failoverBlocker);

@@ -282,7 +282,13 @@ final class MasterScenario {
             case "problems" -> printProblems(line);
             case "sources" -> printSources(line);
             case "dns" -> printDns(line);
-case "resolved" -> requireLeader(line).onHostResolved(GROUP, line.argument(0, "host"), new TreeSet<>(line.arguments().subList(1, line.arguments().size())));
+            case "resolved" ->
+                requireLeader(line)
+                        .onHostResolved(
+                                GROUP,
+                                line.argument(0, "host"),
+                                new TreeSet<>(line.arguments()
+                                        .subList(1, line.arguments().size())));
             default -> throw line.error("unknown verb '" + line.verb() + "' (known: " + VERBS + ")");
         }
         evaluate();

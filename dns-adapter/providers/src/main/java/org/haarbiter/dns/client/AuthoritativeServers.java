@@ -1,7 +1,7 @@
 package org.haarbiter.dns.client;
 
-import java.net.UnknownHostException;
 import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -84,13 +84,14 @@ public final class AuthoritativeServers implements AutoCloseable {
             responses.add(
                     closed
                             ? CompletableFuture.completedFuture(Collections.nCopies(validGroups.size(), CLOSED))
-                            : CompletableFuture.supplyAsync(
-                                    () -> read(server, validGroups, deadline), readers));
+                            : CompletableFuture.supplyAsync(() -> read(server, validGroups, deadline), readers));
         }
         for (int serverIndex = 0; serverIndex < servers.size(); serverIndex++) {
             HostPort server = servers.get(serverIndex);
-            Iterator<RecordComparison> comparisons =
-                    responses.get(serverIndex).join().iterator(); // completes by the deadline, or by that of the resolver
+            Iterator<RecordComparison> comparisons = responses
+                    .get(serverIndex)
+                    .join()
+                    .iterator(); // completes by the deadline, or by that of the resolver
             for (int i = 0; i < desired.size(); i++) {
                 GroupRecords group = records.get(i);
                 if (group == null) {
@@ -112,15 +113,18 @@ public final class AuthoritativeServers implements AutoCloseable {
     }
 
     private static List<RecordComparison> read(HostPort server, List<GroupRecords> groups, long deadlineNanos) {
-try {
-HostPort address = server.numeric() ? server : new HostPort(InetAddress.getByName(server.host()).getHostAddress(), server.port());
-return ZoneReader.readAll(address, groups, null, deadlineNanos);
-} catch (UnknownHostException e) {
-return Collections.nCopies(groups.size(), RecordComparison.failedReply("its name cannot be resolved", null));
-}
-}
+        try {
+            HostPort address = server.numeric()
+                    ? server
+                    : new HostPort(InetAddress.getByName(server.host()).getHostAddress(), server.port());
+            return ZoneReader.readAll(address, groups, null, deadlineNanos);
+        } catch (UnknownHostException e) {
+            return Collections.nCopies(
+                    groups.size(), RecordComparison.failedReply("its name cannot be resolved", null));
+        }
+    }
 
-/** Stops sending queries; queries in flight run until their timeout. */
+    /** Stops sending queries; queries in flight run until their timeout. */
     @Override
     public void close() {
         closed = true;

@@ -1,6 +1,5 @@
 package org.haarbiter.dns.server;
 
-import org.haarbiter.common.transport.HostNames;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
@@ -40,10 +39,10 @@ import java.util.function.Supplier;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.time.Ticker;
+import org.haarbiter.common.transport.HostNames;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.xbill.DNS.Address;
 
 /**
  * An authoritative DNS server over UDP and TCP. It serves only the contents passed to {@link #serve}, and returns

@@ -203,7 +203,12 @@ public record DnsServerSettings(
             for (byte octet : address == null ? new byte[] {1} : address) {
                 isWildcard &= octet == 0;
             }
-            if (address == null ? endpoint.numeric() : isWildcard) { errors.add(new ValidationError( "listen", endpoint.toString(), "must be a specific local IPv4 or IPv6 address, or this host's name; on a multihomed host, list each address that" + " clients query, because responses must come from the queried address"));
+            if (address == null ? endpoint.numeric() : isWildcard) {
+                errors.add(new ValidationError(
+                        "listen",
+                        endpoint.toString(),
+                        "must be a specific local IPv4 or IPv6 address, or this host's name; on a multihomed host, list each address that"
+                                + " clients query, because responses must come from the queried address"));
             }
         }
     }

@@ -820,7 +820,10 @@ public final class MariadbEngine extends SqlEngine {
         } else if (sameSource) {
             boolean stopped = status.receiver() == ReplicaStatus.ReceiverState.STOPPED;
             boolean restart = request.reconnect() || !semiSyncSql.isEmpty();
-if (restart && !stopped) { stopReceiver(operation, deadline); } if (restart || stopped || !status.applierRunning()) {
+            if (restart && !stopped) {
+                stopReceiver(operation, deadline);
+            }
+            if (restart || stopped || !status.applierRunning()) {
                 // Also after error 1236, which the server does not retry: the source has caught up by now, or soon
                 // will.
                 commands.run(operation, semiSyncSql + "START SLAVE", deadline);

@@ -648,7 +648,9 @@ public final class MysqlEngine extends SqlEngine {
                 ? plugins.translate("SET GLOBAL rpl_semi_sync_replica_enabled=") + (request.sendsAcks() ? 1 : 0) + ";"
                 : "";
         boolean configured = request.source().equals(status.source()) && retriesEverySecond(operation, deadline);
-        if ((request.reconnect() && configured) || (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING && !(configured && semiSyncSql.isEmpty()))) {
+        if ((request.reconnect() && configured)
+                || (status.receiver() == ReplicaStatus.ReceiverState.CONNECTING
+                        && !(configured && semiSyncSql.isEmpty()))) {
             // A separate request: in a combined one, the reset could hit the connection to the new source.
             try {
                 stopReceiver(STOP_RECEIVER, deadline);
@@ -658,7 +660,10 @@ public final class MysqlEngine extends SqlEngine {
         }
         if (configured) {
             String startSql = semiSyncSql.isEmpty()
-                    ? request.reconnect() || status.receiver() == ReplicaStatus.ReceiverState.STOPPED || !status.applierRunning() ? START_REPLICA + ";"
+                    ? request.reconnect()
+                                    || status.receiver() == ReplicaStatus.ReceiverState.STOPPED
+                                    || !status.applierRunning()
+                            ? START_REPLICA + ";"
                             : ""
                     : semiSyncSql + STOP_RECEIVER + ";" + START_REPLICA + ";";
             commands.run(operation, startSql + ALLOW_READS, deadline);

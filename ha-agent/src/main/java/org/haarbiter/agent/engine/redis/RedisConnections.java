@@ -1,8 +1,7 @@
 package org.haarbiter.agent.engine.redis;
 
-import org.haarbiter.common.transport.HostNames;
-import java.net.InetAddress;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -10,6 +9,7 @@ import javax.net.ssl.SSLContext;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.common.transport.HostNames;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,8 +28,8 @@ final class RedisConnections {
     private final RedisChangeLog changeLog = new RedisChangeLog();
     private final Set<Long> ownIds = ConcurrentHashMap.newKeySet();
 
-/** Resolved once: a fence must not wait for a resolver, and a stale answer must not lead to another member's server. */
-private volatile @Nullable InetAddress localAddress;
+    /** Resolved once: a fence must not wait for a resolver, and a stale answer must not lead to another member's server. */
+    private volatile @Nullable InetAddress localAddress;
 
     /**
      * Loads the TLS files, if any are configured.
@@ -66,11 +66,16 @@ private volatile @Nullable InetAddress localAddress;
             context = tls.clientContext();
         }
         InetAddress resolved = localAddress;
-if (resolved == null) {
-resolved = HostNames.requireLocal(settings.address());
-localAddress = resolved;
-}
-return new RedisConnection( this, ResumableSocket.connect( settings.address(), resolved, context,
+        if (resolved == null) {
+            resolved = HostNames.requireLocal(settings.address());
+            localAddress = resolved;
+        }
+        return new RedisConnection(
+                this,
+                ResumableSocket.connect(
+                        settings.address(),
+                        resolved,
+                        context,
                         tlsSettings != null && tlsSettings.verifyHost(),
                         null,
                         deadlineNanos));

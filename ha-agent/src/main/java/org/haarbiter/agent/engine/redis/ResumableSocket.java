@@ -1,10 +1,10 @@
 package org.haarbiter.agent.engine.redis;
 
-import java.net.InetAddress;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
@@ -52,12 +52,19 @@ final class ResumableSocket extends Socket {
             @Nullable ReplySizeLimit sizeLimit,
             long deadlineNanos)
             throws IOException {
-return connect(address, InetAddress.getByName(address.host()), tls, verifyHost, sizeLimit, deadlineNanos);
-}
+        return connect(address, InetAddress.getByName(address.host()), tls, verifyHost, sizeLimit, deadlineNanos);
+    }
 
-/** Connects to an address that is already resolved. TLS verifies the host of {@code address}. */
-static ResumableSocket connect(HostPort address, InetAddress resolved, @Nullable SSLContext tls, boolean verifyHost, @Nullable ReplySizeLimit sizeLimit, long deadlineNanos) throws IOException {
-Socket plain = new Socket();
+    /** Connects to an address that is already resolved. TLS verifies the host of {@code address}. */
+    static ResumableSocket connect(
+            HostPort address,
+            InetAddress resolved,
+            @Nullable SSLContext tls,
+            boolean verifyHost,
+            @Nullable ReplySizeLimit sizeLimit,
+            long deadlineNanos)
+            throws IOException {
+        Socket plain = new Socket();
         try {
             plain.setTcpNoDelay(true);
             plain.setKeepAlive(true);

@@ -122,8 +122,9 @@ public final class CandidateRanking {
      */
     private static boolean hasUsableDnsAddress(GroupSnapshot snapshot, ReceivedReport lastReport) {
         Group group = snapshot.adopted();
-String member = lastReport.report().member();
-return !group.hasIpAddress(group.primary()) || (group.members().containsKey(member) && group.hasIpAddress(member));
+        String member = lastReport.report().member();
+        return !group.hasIpAddress(group.primary())
+                || (group.members().containsKey(member) && group.hasIpAddress(member));
     }
 
     private static boolean hasEnoughMemory(GroupSnapshot snapshot, ReceivedReport lastReport) {

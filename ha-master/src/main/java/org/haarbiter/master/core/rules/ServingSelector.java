@@ -1,7 +1,7 @@
 package org.haarbiter.master.core.rules;
 
-import java.util.SortedMap;
 import java.util.Collections;
+import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -28,26 +28,33 @@ public final class ServingSelector {
      * @param mayMove whether the addresses of a member or its nodes may change
      * @param resolved the IP addresses of the host names that this leader has resolved
      */
-    public static ServingMembers select(GroupSnapshot snapshot, boolean mayRejoin, Predicate<String> mayMove, SortedMap<String, SortedSet<String>> resolved) { Group group = snapshot.adopted();
-TreeMap<String, SortedSet<String>> hosts = new TreeMap<>();
-for (String member : group.members().keySet()) {
-SortedSet<String> addresses = group.positionKind().streamed()
-? nodeHosts(snapshot, member, !group.phase().isSelectingCandidate() && mayMove.test(member))
-: resolvedHosts(group, member, mayMove.test(member), resolved);
-if (!addresses.isEmpty()) {
-hosts.put(member, addresses);
-}
-}
+    public static ServingMembers select(
+            GroupSnapshot snapshot,
+            boolean mayRejoin,
+            Predicate<String> mayMove,
+            SortedMap<String, SortedSet<String>> resolved) {
+        Group group = snapshot.adopted();
+        TreeMap<String, SortedSet<String>> hosts = new TreeMap<>();
+        for (String member : group.members().keySet()) {
+            SortedSet<String> addresses = group.positionKind().streamed()
+                    ? nodeHosts(snapshot, member, !group.phase().isSelectingCandidate() && mayMove.test(member))
+                    : resolvedHosts(group, member, mayMove.test(member), resolved);
+            if (!addresses.isEmpty()) {
+                hosts.put(member, addresses);
+            }
+        }
         if (group.phase().isSelectingCandidate()) {
             // Replication is interrupted during a switch, which is no reason to move readers.
-            return new ServingMembers(group.dns().serving().healthy(), hosts); } TreeSet<String> healthy = new TreeSet<>();
+            return new ServingMembers(group.dns().serving().healthy(), hosts);
+        }
+        TreeSet<String> healthy = new TreeSet<>();
         for (String member : group.members().keySet()) {
             boolean wasHealthy = group.dns().serving().healthy().contains(member);
             boolean inDowntime = group.maintenance().downtimes().containsKey(member);
             if (!inDowntime && (wasHealthy || mayRejoin) && isHealthy(snapshot, member, wasHealthy)) {
                 healthy.add(member);
             }
-            }
+        }
         return new ServingMembers(healthy, hosts);
     }
 
@@ -117,15 +124,16 @@ hosts.put(member, addresses);
     }
 
     /** A name without an answer keeps its logged addresses, so that a resolver's outage removes no record. */
-private static SortedSet<String> resolvedHosts(Group group, String member, boolean mayMove, SortedMap<String, SortedSet<String>> resolved) {
-if (!group.isResolvedByLeader(member)) {
-return Collections.emptySortedSet();
-}
-SortedSet<String> logged = group.dns().serving().hosts().getOrDefault(member, Collections.emptySortedSet());
-return mayMove ? resolved.getOrDefault(group.member(member).address().host(), logged) : logged;
-}
+    private static SortedSet<String> resolvedHosts(
+            Group group, String member, boolean mayMove, SortedMap<String, SortedSet<String>> resolved) {
+        if (!group.isResolvedByLeader(member)) {
+            return Collections.emptySortedSet();
+        }
+        SortedSet<String> logged = group.dns().serving().hosts().getOrDefault(member, Collections.emptySortedSet());
+        return mayMove ? resolved.getOrDefault(group.member(member).address().host(), logged) : logged;
+    }
 
-private static SortedSet<String> nodeHosts(GroupSnapshot snapshot, String member, boolean mayMove) {
+    private static SortedSet<String> nodeHosts(GroupSnapshot snapshot, String member, boolean mayMove) {
         ReceivedReport lastReport = snapshot.reportOf(member);
         ClusterNode node = lastReport == null ? null : lastReport.report().node();
         if (node == null || node.nodes().isEmpty() || !mayMove) {

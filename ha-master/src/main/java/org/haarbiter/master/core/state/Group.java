@@ -249,22 +249,24 @@ public record Group(
     }
 
     /** True if the member is a single server that is recorded by host name. A cluster reports its nodes' addresses itself. */
-public boolean isResolvedByLeader(String member) {
-return !positionKind.streamed() && !member(member).address().numeric();
-}
+    public boolean isResolvedByLeader(String member) {
+        return !positionKind.streamed() && !member(member).address().numeric();
+    }
 
-/** True if an address record can point to the member. */
-public boolean hasIpAddress(String member) {
-return clientAddressOf(member).numeric();
-}
+    /** True if an address record can point to the member. */
+    public boolean hasIpAddress(String member) {
+        return clientAddressOf(member).numeric();
+    }
 
-/** The one address that a client is given for a member: the first of {@link #hostsOf}, preferring IPv4. */
-public HostPort clientAddressOf(String member) {
-SortedSet<String> hosts = hostsOf(member);
-return new HostPort(hosts.stream().filter(host -> host.indexOf(':') < 0).findFirst().orElse(hosts.first()), member(member).address().port());
-}
+    /** The one address that a client is given for a member: the first of {@link #hostsOf}, preferring IPv4. */
+    public HostPort clientAddressOf(String member) {
+        SortedSet<String> hosts = hostsOf(member);
+        return new HostPort(
+                hosts.stream().filter(host -> host.indexOf(':') < 0).findFirst().orElse(hosts.first()),
+                member(member).address().port());
+    }
 
-/** The hosts at which a member serves clients: its own address, those of its host name, or those of a cluster's nodes. */
+    /** The hosts at which a member serves clients: its own address, those of its host name, or those of a cluster's nodes. */
     public SortedSet<String> hostsOf(String member) {
         return dns.serving()
                 .hosts()

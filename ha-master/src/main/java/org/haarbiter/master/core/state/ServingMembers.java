@@ -58,8 +58,11 @@ public record ServingMembers(SortedSet<String> healthy, SortedMap<String, Sorted
                 changes.add(member + " is back");
             }
         }
-        before.hosts.keySet().stream().filter(member -> !hosts.containsKey(member)).forEach(member -> changes.add(member + " serves at its recorded address"));
-hosts.forEach((member, addresses) -> { if (!addresses.equals(before.hosts.get(member))) {
+        before.hosts.keySet().stream()
+                .filter(member -> !hosts.containsKey(member))
+                .forEach(member -> changes.add(member + " serves at its recorded address"));
+        hosts.forEach((member, addresses) -> {
+            if (!addresses.equals(before.hosts.get(member))) {
                 changes.add(member + " serves at " + String.join(", ", addresses));
             }
         });

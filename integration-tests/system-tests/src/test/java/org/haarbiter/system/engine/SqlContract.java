@@ -271,7 +271,8 @@ abstract class SqlContract extends EngineContract<SqlServer> {
         startLosslessGroup(2);
         SqlServer source = nodes.get(0).server;
         EngineNode<SqlServer> replica = nodes.get(1);
-        String newestDumpThread = "SELECT COALESCE(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
+        String newestDumpThread =
+                "SELECT COALESCE(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'";
         long before = Polling.await("the replica is connected", EngineNode.TIMEOUT)
                 .until(() -> Long.parseLong(source.queryAsRoot(newestDumpThread)), id -> id > 0);
 

@@ -2,14 +2,12 @@ package org.haarbiter.system.operations;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.BeforeEach;
-import org.haarbiter.testkit.cluster.CommandOutput;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -40,8 +38,10 @@ import org.haarbiter.testkit.TestAccount;
 import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.Checkout;
+import org.haarbiter.testkit.cluster.CommandOutput;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
@@ -73,18 +73,18 @@ class HostNamesIT {
     private VirtualNetwork network;
 
     @BeforeEach
-void openNetwork() throws IOException {
+    void openNetwork() throws IOException {
         RootPrivileges.assumeNetworkNamespaces();
         workDir = WorkDirectories.create("ha-arbiter-names-");
         System.out.println("logs are kept in " + workDir + " if this fails");
         List<String> all = Stream.concat(HOSTS.stream(), Stream.of(CLIENT)).toList();
         network = VirtualNetwork.open(all);
-}
+    }
 
-@Test
-void mastersAndMembersReturnAtNewAddressesWithoutAnOperator() throws Exception {
-try (VirtualNetwork opened = network) {
-opened.hosts().forEach(node -> addresses.put(node.name(), node.address()));
+    @Test
+    void mastersAndMembersReturnAtNewAddressesWithoutAnOperator() throws Exception {
+        try (VirtualNetwork opened = network) {
+            opened.hosts().forEach(node -> addresses.put(node.name(), node.address()));
             try {
                 startCluster();
                 restartOneAtATime();
@@ -121,9 +121,11 @@ opened.hosts().forEach(node -> addresses.put(node.name(), node.address()));
         server(REDIS, "db1").enableWritesManually();
         for (String replica : List.of("db2", "db3")) {
             ((MariadbServer) server(SQL, replica))
-                    .executeAsRoot("CHANGE MASTER TO MASTER_HOST='db1.test', MASTER_PORT=" + port(SQL) + ", MASTER_USER='"
-                            + TestAccount.REPLICATION.user() + "', MASTER_PASSWORD='" + TestAccount.REPLICATION.password()
-                            + "', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2");
+                    .executeAsRoot(
+                            "CHANGE MASTER TO MASTER_HOST='db1.test', MASTER_PORT=" + port(SQL) + ", MASTER_USER='"
+                                    + TestAccount.REPLICATION.user() + "', MASTER_PASSWORD='"
+                                    + TestAccount.REPLICATION.password()
+                                    + "', MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1, MASTER_HEARTBEAT_PERIOD=0.2");
             try (Jedis root = ((RedisServer) server(REDIS, replica)).connect(TestAccount.ROOT)) {
                 root.replicaof("db1.test", port(REDIS));
             }
@@ -189,19 +191,24 @@ opened.hosts().forEach(node -> addresses.put(node.name(), node.address()));
             api().awaitSteady(group, TIMEOUT);
         }
 
-        publish(MEMBERS, addresses); awaitHealthy();
+        publish(MEMBERS, addresses);
+        awaitHealthy();
 
-List<String> hactl = new ArrayList<>(host("m1").commandPrefix());
-hactl.addAll(List.of("env", "HA_MASTERS=m3.test:" + ADMIN_PORT, Checkout.launcher("hactl"), "status"));
-assertThat(CommandOutput.run(new ProcessBuilder(hactl)).combined()).contains(SQL, REDIS);
+        List<String> hactl = new ArrayList<>(host("m1").commandPrefix());
+        hactl.addAll(List.of("env", "HA_MASTERS=m3.test:" + ADMIN_PORT, Checkout.launcher("hactl"), "status"));
+        assertThat(CommandOutput.run(new ProcessBuilder(hactl)).combined()).contains(SQL, REDIS);
     }
 
     private void failOver() throws Exception {
         for (String group : PORTS.keySet()) {
             String primary = group(group).primary();
             server(group, primary).kill9();
-            api().await(group, "has failed over", TIMEOUT, view -> !view.primary().equals(primary));
-            }
+            api().await(
+                            group,
+                            "has failed over",
+                            TIMEOUT,
+                            view -> !view.primary().equals(primary));
+        }
         awaitHealthy();
     }
 
@@ -210,12 +217,14 @@ assertThat(CommandOutput.run(new ProcessBuilder(hactl)).combined()).contains(SQL
         for (String group : PORTS.keySet()) {
             Writer writer = Objects.requireNonNull(writers.get(group));
             Polling.await(group + " has recovered", TIMEOUT).untilAsserted(() -> {
-// As a container runtime would. On an overloaded host an agent may fence its server by killing it.
-for (DatabaseServer server : servers.values()) {
-server.start();
-}
-assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovered(view, MEMBERS.size()));
-});
+                // As a container runtime would. On an overloaded host an agent may fence its server by killing it.
+                for (DatabaseServer server : servers.values()) {
+                    server.start();
+                }
+                assertThat(api().group(group))
+                        .isNotNull()
+                        .matches(view -> ArbiterApi.isRecovered(view, MEMBERS.size()));
+            });
             Polling.await(group + " is served at its current addresses", TIMEOUT)
                     .ignoreExceptions()
                     .untilAsserted(() -> assertServed(group));
@@ -296,12 +305,14 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
 
     private void configureMaster(String name) throws IOException {
         String masters = MASTERS.stream()
-                .map(master -> "  M: {raft: 'M.test:7101', agents: 'M.test:7201', admin: 'M.test:%d', sentinel: 'M.test:%d'}"
-                        .formatted(ADMIN_PORT, SENTINEL_PORT)
-                        .replace("M", master))
+                .map(master ->
+                        "  M: {raft: 'M.test:7101', agents: 'M.test:7201', admin: 'M.test:%d', sentinel: 'M.test:%d'}"
+                                .formatted(ADMIN_PORT, SENTINEL_PORT)
+                                .replace("M", master))
                 .collect(Collectors.joining("\n"));
         Path config = Files.writeString(
-                Files.createDirectories(workDir.resolve(name)).resolve("ha-master.yaml"), """
+                Files.createDirectories(workDir.resolve(name)).resolve("ha-master.yaml"),
+                """
                 cluster-id: names
                 name: %s
                 masters:
@@ -321,8 +332,7 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
                   server:
                     listen: ["%s.test:%d"]
                     zones: {ha.test: {}}
-                """.formatted(
-                        name, masters, TestClusterSpec.LONG_LEASE_PROFILE, masterList(DNS_PORT), name, DNS_PORT));
+                """.formatted(name, masters, TestClusterSpec.LONG_LEASE_PROFILE, masterList(DNS_PORT), name, DNS_PORT));
         List<String> command = List.of(Checkout.launcher("ha-master"), "--config", config.toString());
         daemons.put(name, new ChildProcess(name, host(name), command, log(name)));
     }
@@ -337,10 +347,12 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
         }
         for (String group : PORTS.keySet()) {
             // The test reaches each server on its host's loopback interface, whatever the host's address.
-            ServerSpec spec = ServerSpec.of(group, new HostPort("127.0.0.1", port(group)), MEMBERS.indexOf(name) + 1, directory)
+            ServerSpec spec = ServerSpec.of(
+                            group, new HostPort("127.0.0.1", port(group)), MEMBERS.indexOf(name) + 1, directory)
                     .withHost(host(name));
             DatabaseServer server = group.equals(SQL)
-                    ? new MariadbServer(spec.withSettings(List.of("bind_address=0.0.0.0", "report_host=" + name + ".test")))
+                    ? new MariadbServer(
+                            spec.withSettings(List.of("bind_address=0.0.0.0", "report_host=" + name + ".test")))
                     : new RedisServer(spec.withSettings(List.of(
                             "bind 0.0.0.0", "replica-announce-ip \"\"", "appendonly yes", "appendfsync always")));
             servers.put(group + "/" + name, server);
@@ -379,11 +391,17 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
         daemons.put(
                 name,
                 new ChildProcess(
-                        name, host(name), command, log(name), new ChildProcess.Supervision(1, directory.resolve("start"))));
+                        name,
+                        host(name),
+                        command,
+                        log(name),
+                        new ChildProcess.Supervision(1, directory.resolve("start"))));
     }
 
     private static String masterList(int port) {
-        return MASTERS.stream().map(master -> "'" + master + ".test:" + port + "'").collect(Collectors.joining(", "));
+        return MASTERS.stream()
+                .map(master -> "'" + master + ".test:" + port + "'")
+                .collect(Collectors.joining(", "));
     }
 
     private List<DatabaseServer> serversOn(String host) {
@@ -403,7 +421,11 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
     }
 
     private void stop(List<String> hosts) throws IOException {
-        List<ChildProcess> running = hosts.stream().map(daemons::get).filter(Objects::nonNull).filter(ChildProcess::isAlive).toList();
+        List<ChildProcess> running = hosts.stream()
+                .map(daemons::get)
+                .filter(Objects::nonNull)
+                .filter(ChildProcess::isAlive)
+                .toList();
         List<DatabaseServer> databases = hosts.stream()
                 .flatMap(host -> serversOn(host).stream())
                 .filter(DatabaseServer::isAlive)
@@ -441,7 +463,10 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
             public List<String> commandPrefix() {
                 List<String> prefix = new ArrayList<>(node.commandPrefix());
                 prefix.addAll(List.of(
-                        "sh", "-c", "mount --bind \"$0\" /etc/hosts && exec \"$@\"", workDir.resolve(name + ".hosts").toString()));
+                        "sh",
+                        "-c",
+                        "mount --bind \"$0\" /etc/hosts && exec \"$@\"",
+                        workDir.resolve(name + ".hosts").toString()));
                 return prefix;
             }
 
@@ -463,10 +488,10 @@ assertThat(api().group(group)).isNotNull().matches(view -> ArbiterApi.isRecovere
     }
 
     private String address(String host) {
-return Objects.requireNonNull(addresses.get(host));
-}
+        return Objects.requireNonNull(addresses.get(host));
+    }
 
-private Path log(String host) {
+    private Path log(String host) {
         return workDir.resolve(host).resolve("log");
     }
 
@@ -485,7 +510,9 @@ private Path log(String host) {
 
     private ArbiterApi api() {
         return new ArbiterApi(
-                MASTERS.stream().map(master -> new HostPort(address(master), ADMIN_PORT)).toList(),
+                MASTERS.stream()
+                        .map(master -> new HostPort(address(master), ADMIN_PORT))
+                        .toList(),
                 network.host(CLIENT));
     }
 
