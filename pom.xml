@@ -54,6 +54,10 @@
     <package.more-samples>none</package.more-samples>
     <package.rpm-requires>coreutils</package.rpm-requires>
     <package.tree>${project.build.directory}/${package.name}-${package.version}/${package.name}-${package.version}</package.tree>
+    <!-- Container images, with the profile images; scripts/build-images.sh. -->
+    <image.prefix>ha-arbiter/</image.prefix>
+    <image.base>docker://${image.prefix}base</image.base>
+    <image.architecture>amd64</image.architecture>
   </properties>
 
   <repositories>
@@ -460,6 +464,40 @@ fi
               </configuration>
             </execution>
           </executions>
+        </plugin>
+        <plugin>
+          <groupId>com.google.cloud.tools</groupId><artifactId>jib-maven-plugin</artifactId><version>3.5.2</version>
+          <executions><execution><id>image</id><phase>package</phase><goals><goal>dockerBuild</goal></goals></execution></executions>
+          <configuration>
+            <from>
+              <image>${image.base}</image>
+              <platforms><platform><os>linux</os><architecture>${image.architecture}</architecture></platform></platforms>
+            </from>
+            <to><image>${image.prefix}${package.component}:${package.version}</image><tags><tag>latest</tag></tags></to>
+            <containerizingMode>packaged</containerizingMode>
+            <extraDirectories>
+              <paths>
+                <path>
+                  <from>${maven.multiModuleProjectDirectory}/scripts</from><into>/usr/lib/ha-arbiter/bin</into>
+                  <includes>${package.command},launch.sh</includes>
+                </path>
+              </paths>
+              <permissions><permission><file>/usr/lib/ha-arbiter/bin/${package.command}</file><mode>755</mode></permission></permissions>
+            </extraDirectories>
+            <container>
+              <appRoot>/usr/lib/ha-arbiter</appRoot>
+              <entrypoint>${package.command}</entrypoint>
+              <!-- The user of the official MySQL, MariaDB and Redis images: an agent must run as its server's user. -->
+              <user>999:999</user>
+              <creationTime>${project.build.outputTimestamp}</creationTime>
+              <environment><PATH>/usr/lib/ha-arbiter/bin:/usr/local/bin:/usr/bin:/bin</PATH></environment>
+              <labels>
+                <org.opencontainers.image.title>${package.name}</org.opencontainers.image.title>
+                <org.opencontainers.image.version>${package.version}</org.opencontainers.image.version>
+                <org.opencontainers.image.licenses>Apache-2.0</org.opencontainers.image.licenses>
+              </labels>
+            </container>
+          </configuration>
         </plugin>
         <plugin>
           <groupId>io.github.ascopes</groupId><artifactId>protobuf-maven-plugin</artifactId><version>3.10.2</version>

@@ -44,5 +44,24 @@
         </plugins>
       </build>
     </profile>
+    <profile>
+      <id>images</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>com.google.cloud.tools</groupId><artifactId>jib-maven-plugin</artifactId>
+            <configuration>
+              <container>
+                <args><arg>--config</arg><arg>/etc/ha-arbiter/ha-agent.yaml</arg></args>
+                <environment>
+                  <HA_HEALTH_URL>http://{host}:9201/liveness</HA_HEALTH_URL>
+                  <HA_AGENT_WATCHDOG_REQUIRED>true</HA_AGENT_WATCHDOG_REQUIRED>
+                </environment>
+              </container>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
   </profiles>
 </project>

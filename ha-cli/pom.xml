@@ -109,5 +109,13 @@
         </plugins>
       </build>
     </profile>
+    <profile>
+      <id>images</id>
+      <build>
+        <plugins>
+          <plugin><groupId>com.google.cloud.tools</groupId><artifactId>jib-maven-plugin</artifactId></plugin>
+        </plugins>
+      </build>
+    </profile>
   </profiles>
 </project>

@@ -90,5 +90,21 @@
         </plugins>
       </build>
     </profile>
+    <profile>
+      <id>images</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>com.google.cloud.tools</groupId><artifactId>jib-maven-plugin</artifactId>
+            <configuration>
+              <container>
+                <args><arg>--config</arg><arg>/etc/ha-arbiter/ha-master.yaml</arg></args>
+                <environment><HA_HEALTH_URL>http://{host}:7301/health</HA_HEALTH_URL></environment>
+              </container>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
   </profiles>
 </project>

@@ -1,4 +1,5 @@
-# Sourced by the launchers beside it: finds the program in an installed package (MODULE.jar, lib) or in a built checkout.
+# Sourced by the launchers beside it: finds the program in an installed package (MODULE.jar, lib), in an image (classpath, libs)
+# or in a built checkout.
 # shellcheck shell=bash
 home=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)
 
@@ -8,7 +9,10 @@ find_program() {
   jar=$home/$module.jar
   libraries=$home/lib
   archive=$home/$module.jsa
-  if [ ! -f "$jar" ]; then
+  if [ -d "$home/classpath" ]; then
+    jar=$(ls "$home/classpath/$module"-*.jar)
+    libraries=$home/libs
+  elif [ ! -f "$jar" ]; then
     jar=$(ls "$home/$module/target/$module"-*.jar 2>/dev/null | head -n 1) || true
     libraries=$home/$module/target/lib
     archive=$home/$module/target/$module.jsa

@@ -1,0 +1,20 @@
+# The base of the three images; scripts/build-images.sh builds it, and Jib adds each program.
+# It exists because Jib can neither run jlink nor set a health check.
+ARG JDK_IMAGE
+ARG OS_IMAGE
+
+FROM ${JDK_IMAGE} AS runtime
+# jdeps does not find the last three modules, which are loaded as services or by reflection.
+RUN jlink --output /opt/java --no-header-files --no-man-pages --add-modules \
+  java.logging,java.management,java.naming,java.net.http,java.security.sasl,java.sql,jdk.jfr,jdk.management,jdk.unsupported,jdk.crypto.ec,jdk.net,jdk.random \
+  && /opt/java/bin/java -Xshare:dump >/dev/null
+
+FROM ${OS_IMAGE}
+# RocksDB needs libstdc++, and the health check needs curl. Any user may create a state directory in /var/lib/ha-arbiter.
+RUN apt-get update && apt-get install -y --no-install-recommends curl libstdc++6 && apt-get clean && rm -rf /var/lib/apt/lists/* \
+  && install -d -m 1777 /var/lib/ha-arbiter && install -d /etc/ha-arbiter
+COPY --from=runtime /opt/java /opt/java
+COPY healthcheck /usr/local/bin/ha-healthcheck
+RUN chmod 755 /usr/local/bin/ha-healthcheck
+ENV JAVA_HOME=/opt/java
+HEALTHCHECK --interval=5s --timeout=4s --start-period=2m CMD ["ha-healthcheck"]
