@@ -1,0 +1,18 @@
+# The masters of compose.yaml. They have fixed addresses, because clients use them as DNS servers.
+cluster-id: compose
+name: ${env:HOSTNAME}
+masters:
+  master-1: {raft: "master-1:7101", agents: "master-1:7201", admin: "master-1:7301", site: north}
+  master-2: {raft: "master-2:7101", agents: "master-2:7201", admin: "master-2:7301", site: south}
+  master-3: {raft: "master-3:7101", agents: "master-3:7201", admin: "master-3:7301", site: west}
+data-directory: /var/lib/ha-arbiter/raft
+audit-file: /var/lib/ha-arbiter/audit.jsonl
+console:
+  address: http://localhost:${env:CONSOLE_PORT}
+  links: {Grafana: "http://localhost:${env:GRAFANA_PORT}/d/ha-arbiter?var-group={group}"}
+dns:
+  provider: embedded
+  zone: db.test
+  authoritative-servers: ["${env:NETWORK}.11:53", "${env:NETWORK}.12:53", "${env:NETWORK}.13:53"]
+  name-servers: {ns1: "${env:NETWORK}.11", ns2: "${env:NETWORK}.12", ns3: "${env:NETWORK}.13"}
+  server: {listen: ["${env:NETWORK}.${env:HOST_NUMBER}:53"], zones: {db.test: {}}}

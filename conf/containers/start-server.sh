@@ -1,0 +1,85 @@
+#!/bin/bash
+# Starts a server fenced: start-server.sh mysql|mariadb|redis. Creates its accounts, for SQL servers only in an empty data directory.
+# It replaces the official images' entry points, which cannot initialize a server that starts read-only.
+# The host name must end in a number that is unique in the group. APP_PASSWORD is the password of the account 'app'.
+set -euo pipefail
+conf=/etc/ha-arbiter
+data=/var/lib/mysql
+password() { sed -n 's/^password: //p' "/run/credentials/$1.yaml"; }
+agent=$(password agent)
+replication=$(password replication)
+for value in "$agent" "$replication" "${APP_PASSWORD:-}"; do
+  if [[ ! $value =~ ^[A-Za-z0-9._-]{1,32}$ ]]; then
+    echo "start-server.sh: APP_PASSWORD and the passwords in /run/credentials must each be 1 to 32 letters, digits, '.', '_' or '-'." >&2
+    exit 2
+  fi
+done
+
+# accounts AGENT-PRIVILEGES REPLICATION-PRIVILEGES
+accounts() {
+  cat <<SQL
+SET sql_log_bin=0;
+CREATE USER 'ha_agent'@'localhost' IDENTIFIED BY '$agent';
+GRANT $1 ON *.* TO 'ha_agent'@'localhost';
+GRANT SELECT ON mysql.* TO 'ha_agent'@'localhost';
+GRANT SELECT ON performance_schema.* TO 'ha_agent'@'localhost';
+CREATE USER 'repl'@'%' IDENTIFIED BY '$replication';
+GRANT $2 ON *.* TO 'repl'@'%';
+CREATE DATABASE app;
+CREATE USER 'app'@'%' IDENTIFIED BY '$APP_PASSWORD';
+GRANT ALL ON app.* TO 'app'@'%';
+SQL
+}
+
+sql_options=(--datadir="$data" --socket="$data/mysql.sock" --pid-file=/tmp/mysqld.pid --server-id=$((10#${HOSTNAME##*-} + 1))
+  --log-bin=binlog --relay-log=relay --skip-name-resolve --event-scheduler=DISABLED)
+case ${1:-} in
+  mysql)
+    if [ ! -d "$data/mysql" ]; then
+      accounts 'CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, REPLICATION_SLAVE_ADMIN, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, SYSTEM_USER, RELOAD, CLONE_ADMIN' \
+        'REPLICATION SLAVE, BACKUP_ADMIN' >/tmp/accounts.sql
+      mysqld --no-defaults --initialize-insecure --datadir="$data" --secure-file-priv=NULL --init-file=/tmp/accounts.sql
+      rm /tmp/accounts.sql
+    fi
+    # The lock of a killed server may name a pid that another process has now.
+    rm -f "$data/mysql.sock.lock"
+    exec mysqld --defaults-file="$conf/mysql-fenced.cnf" "${sql_options[@]}" --secure-file-priv=NULL --mysqlx=OFF
+    ;;
+  mariadb)
+    if [ ! -d "$data/mysql" ]; then
+      mariadb-install-db --no-defaults --datadir="$data" --skip-test-db --skip-name-resolve --auth-root-authentication-method=socket >/dev/null
+      {
+        echo 'FLUSH PRIVILEGES;'
+        accounts 'BINLOG MONITOR, REPLICA MONITOR, READ_ONLY ADMIN, REPLICATION MASTER ADMIN, REPLICATION SLAVE ADMIN, CONNECTION ADMIN, PROCESS, RELOAD' \
+          'REPLICATION SLAVE'
+      } | mariadbd --no-defaults --bootstrap --datadir="$data"
+    fi
+    exec mariadbd --defaults-file="$conf/mariadb-fenced.cnf" "${sql_options[@]}" --secure-file-priv=/usr/share
+    ;;
+  redis)
+    umask 077
+    # docs/tutorials/first-redis-group.md explains each line. The agent reads the file too.
+    cat >/data/redis.conf <<CONF
+dir /data
+appendonly yes
+unixsocket /data/redis.sock
+replicaof 127.0.0.1 1
+masteruser repl
+masterauth $replication
+repl-backlog-size 64mb
+repl-backlog-ttl 0
+repl-ping-replica-period 1
+repl-diskless-sync-delay 0
+min-replicas-max-lag 10
+user default off ~* &* +@all
+user ha_agent on >$agent nocommands resetkeys resetchannels +ping +info +replicaof +client|id +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill +function|kill +bgsave +failover|abort +acl|dryrun +acl|list +subscribe &__sentinel__:hello
+user repl on >$replication nocommands resetkeys resetchannels +psync +sync +replconf +ping
+user app on >$APP_PASSWORD ~* &* +@all -@admin -@dangerous +role +info
+CONF
+    exec redis-server /data/redis.conf
+    ;;
+  *)
+    echo "start-server.sh: the engine is '${1:-}' (must be mysql, mariadb or redis)." >&2
+    exit 2
+    ;;
+esac

@@ -1,0 +1,114 @@
+# A MySQL group of three with sidecar agents, without TLS: a sample for docs/how-to/containers.md, which says what was tested.
+# It needs Kubernetes 1.29, the ConfigMap mysql-server and the Secret mysql-credentials.
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: mysql-agent}
+data:
+  ha-agent.yaml: |
+    group: mysql
+    member: ${env:HOSTNAME}
+    site: default
+    address: ${env:HOSTNAME}.mysql:3306
+    agent-address: ${env:HOSTNAME}.mysql:7401
+    masters: ["ha-master-0.ha-master:7201", "ha-master-1.ha-master:7201", "ha-master-2.ha-master:7201"]
+    state-directory: /var/lib/ha-arbiter/agent
+    metrics: 0.0.0.0:9101
+    health: 0.0.0.0:9201
+    engine: mysql
+    server:
+      socket: /var/lib/mysql/mysql.sock
+      data-directory: /var/lib/mysql
+      credentials-file: /run/credentials/agent.yaml
+      replication-credentials-file: /run/credentials/replication.yaml
+      replication-tls: disabled
+---
+# The members' stable names.
+apiVersion: v1
+kind: Service
+metadata: {name: mysql}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: mysql}
+  ports: [{name: mysql, port: 3306}, {name: metrics, port: 9101}]
+---
+# For writers. Only the primary's pod is ready.
+apiVersion: v1
+kind: Service
+metadata: {name: mysql-rw}
+spec:
+  selector: {app: mysql}
+  ports: [{name: mysql, port: 3306}]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: mysql}
+spec:
+  serviceName: mysql
+  replicas: 3
+  # Replicas are never ready, so Kubernetes must not wait for them. Restart the pods yourself, the primary last.
+  podManagementPolicy: Parallel
+  updateStrategy: {type: OnDelete}
+  selector: {matchLabels: {app: mysql}}
+  template:
+    metadata: {labels: {app: mysql}}
+    spec:
+      # The agent must see and kill the server, and neither may be PID 1.
+      shareProcessNamespace: true
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 120
+      securityContext:
+        {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: mysql}}}
+      initContainers:
+        # A Secret's files are readable by the group, which the agent rejects.
+        - name: credentials
+          image: ha-arbiter/agent:0.1.0
+          command: [install, -m, "0600", /run/secret/agent.yaml, /run/secret/replication.yaml, /run/credentials]
+          securityContext: &unprivileged {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: secret, mountPath: /run/secret}
+            - {name: credentials, mountPath: /run/credentials}
+        # Sidecars stop after the server, so the agent can report its exit.
+        - name: watchdog
+          image: ha-arbiter/agent:0.1.0
+          restartPolicy: Always
+          args: [watchdog, --config, /etc/ha-arbiter/ha-agent.yaml]
+          securityContext: *unprivileged
+          resources: &agent-resources {requests: {cpu: 100m, memory: 192Mi}, limits: {memory: 192Mi}}
+          volumeMounts: &agent-mounts
+            - {name: settings, mountPath: /etc/ha-arbiter}
+            - {name: credentials, mountPath: /run/credentials, readOnly: true}
+            - {name: data, mountPath: /var/lib/mysql, subPath: mysql}
+            - {name: data, mountPath: /var/lib/ha-arbiter, subPath: ha-arbiter}
+        - name: agent
+          image: ha-arbiter/agent:0.1.0
+          restartPolicy: Always
+          securityContext: *unprivileged
+          resources: *agent-resources
+          volumeMounts: *agent-mounts
+      containers:
+        - name: mysql
+          image: mysql:8.4
+          command: [bash, /etc/ha-arbiter/start-server.sh, mysql]
+          env:
+            - {name: APP_PASSWORD, valueFrom: {secretKeyRef: {name: mysql-credentials, key: app-password}}}
+          securityContext: *unprivileged
+          resources: {requests: {cpu: 500m, memory: 1Gi}}
+          readinessProbe: {httpGet: {path: /primary, port: 9201}, periodSeconds: 1, failureThreshold: 1}
+          volumeMounts:
+            - {name: server, mountPath: /etc/ha-arbiter}
+            - {name: credentials, mountPath: /run/credentials, readOnly: true}
+            - {name: data, mountPath: /var/lib/mysql, subPath: mysql}
+      volumes:
+        - {name: settings, configMap: {name: mysql-agent}}
+        - {name: server, configMap: {name: mysql-server}}
+        - {name: secret, secret: {secretName: mysql-credentials}}
+        - {name: credentials, emptyDir: {medium: Memory}}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
