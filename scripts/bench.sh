@@ -2,12 +2,13 @@
 # Runs benchmarks. Results depend on the machine and its current load: compare only results of the same run.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
+. "$home/scripts/containers.sh"
 
 usage() {
   cat <<'EOF'
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|switchover] [--client dns|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
-                                 [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline sentinel|script] [--watchers N] [--json]
+                                 [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline sentinel|script|containers] [--watchers N] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
        scripts/bench.sh faults [--rounds N] [--seed S] [--scenario NAME]... [--engine mysql|mariadb|redis]
@@ -40,6 +41,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                                 "any", and each fault lasts 10 s, so that the client also sees the recovery.
                --baseline script
                                 Also switch the SQL servers with a script that has no quorum and no log, as a baseline.
+               --baseline containers
+                                Repeat the runs with the same group of three in the containers of compose.yaml, with sidecar agents.
                --watchers N     Repeat the runs while N clients poll the group's status.
   masters    Times N elections (default 10), after the second master starts and after the leader is killed. Then counts leader
              changes while all CPUs are busy for 180 s (--load-seconds).
@@ -125,6 +128,10 @@ case $command in
     done
     need_build_tools
     "$home/scripts/install-servers.sh" "$engine" bind >&2
+    if [[ " $* " == *" --baseline"[\ =]"containers "* ]]; then
+      prepare_containers >&2
+      [ -z "${HA_NO_CONTAINERS:-}" ] || die "--baseline containers needs a container engine: $HA_NO_CONTAINERS"
+    fi
     build
     if [ "$command" = idle ]; then
       run_java benchmarks org.haarbiter.bench.IdleBench "$@"

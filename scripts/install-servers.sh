@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [nginx] [consul] [prometheus] [browser] [systemd] [clients] [node] [faketime] [dnsperf]   (default: all but the last two)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [nginx] [consul] [prometheus] [browser] [systemd] [clients] [node] [containers] [faketime] [dnsperf]   (default: all but the last three)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -15,6 +15,7 @@
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
 # mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge into .../mysql-8.0 and .../mysql-8.4. It needs micromamba;
 # without it, the tests of these versions are listed as skipped.
+# containers is Debian's Docker engine unless one is installed, Docker Compose, and in .../images the root file systems that stand in for public images.
 # Nothing is downloaded twice. To uninstall these servers and ioredis, remove that directory.
 set -euo pipefail
 
@@ -158,15 +159,19 @@ configured_mirror() {
   printf '%s' "$found"
 }
 
+# need_mmdebstrap NAME: sets $mirror.
+need_mmdebstrap() {
+  mirror=${HA_DEBIAN_MIRROR:-$(configured_mirror)}
+  [ -n "$mirror" ] || fail "no Debian mirror in /etc/apt, so $1 cannot be downloaded. Set HA_DEBIAN_MIRROR to one${2:-}."
+  command -v mmdebstrap >/dev/null || apt_install mmdebstrap
+  [ -e "$keyring" ] || apt_install debian-archive-keyring
+}
+
 # unpack_from_sid NAME DIRECTORY PACKAGE,...: unpacks packages of Debian's unstable suite into $servers_dir/DIRECTORY.building, without
 # installing anything; sets $building to that directory, and $loader to the dynamic loader in it.
 unpack_from_sid() {
   local name=$1 mirror
-  mirror=${HA_DEBIAN_MIRROR:-$(configured_mirror)}
-  [ -n "$mirror" ] ||
-    fail "no Debian mirror in /etc/apt, so $name cannot be downloaded. Set HA_DEBIAN_MIRROR to one, or $(variable_of "$name") to an installed server$(needed "$name")."
-  command -v mmdebstrap >/dev/null || apt_install mmdebstrap
-  [ -e "$keyring" ] || apt_install debian-archive-keyring
+  need_mmdebstrap "$name" ", or $(variable_of "$name") to an installed server$(needed "$name")"
   say "$name: unpacking it into $servers_dir/$2 (about 10 s)"
   mkdir -p "$servers_dir"
   building=$servers_dir/$2.building
@@ -438,6 +443,42 @@ install_clients() {
   cp "$source/package-lock.json" "$target/installed.json"
 }
 
+# root_file_system NAME SUITE PACKAGE,...: creates $servers_dir/images/NAME.tar. As in the official images, the servers' directories
+# belong to user 999.
+root_file_system() {
+  local archive=$servers_dir/images/$1.tar mirror
+  [ ! -e "$archive" ] || return 0
+  need_mmdebstrap "the image $1"
+  say "containers: creating $archive (up to a minute)"
+  mkdir -p "$servers_dir/images"
+  as_root mmdebstrap --quiet --variant=apt --format=tar --aptopt='Acquire::Check-Valid-Until "false"' --include="$3" \
+    --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt='force-unsafe-io' \
+    --customize-hook='cd "$1" && rm -rf var/lib/mysql && install -d -o 999 -g 999 var/lib/mysql data && install -d -o 65534 prometheus' \
+    "$2" "$archive.building" "deb [signed-by=$keyring] $mirror $2 main" ||
+    fail "mmdebstrap could not create $archive from the machine's Debian mirror. Check the network, then run this script again."
+  as_root mv "$archive.building" "$archive"
+}
+
+install_containers() {
+  local prefix=$servers_dir/docker-compose mirror
+  docker info >/dev/null 2>&1 || on_path dockerd >/dev/null || apt_install docker.io iptables
+  on_path docker >/dev/null || apt_install docker-cli
+  if ! docker compose version >/dev/null 2>&1 && [ ! -d "$prefix/config" ]; then
+    # Debian 12 has only version 1. The program is written in Go, so that of the next release runs here too.
+    need_mmdebstrap "Docker Compose"
+    say "containers: unpacking Docker Compose into $prefix"
+    as_root rm -rf "$prefix"
+    mkdir -p "$prefix"
+    as_root mmdebstrap --quiet --variant=extract --include=docker-compose trixie "$prefix/root" "deb [signed-by=$keyring] $mirror trixie main" ||
+      fail "mmdebstrap could not download Docker Compose. Check the network, or install the Compose plugin of Docker."
+    mkdir "$prefix/config"
+    ln -s ../root/usr/libexec/docker/cli-plugins "$prefix/config/cli-plugins"
+  fi
+  root_file_system debian bookworm hostname
+  root_file_system servers bookworm openjdk-17-jdk-headless,mariadb-server,redis-server,prometheus
+  root_file_system mysql sid mysql-server-core,mysql-client-core
+}
+
 # Fakes the wall clock of one process: bench.sh faults only.
 install_faketime() {
   [ -z "${HA_LIBFAKETIME:-}" ] || [ -r "$HA_LIBFAKETIME" ] ||
@@ -478,8 +519,8 @@ trap restore_services EXIT
 [ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy nginx consul prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | nginx | consul | prometheus | browser | systemd | clients | node | faketime | dnsperf) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, nginx, consul, prometheus, browser, systemd, clients, node, faketime or dnsperf)." ;;
+    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | nginx | consul | prometheus | browser | systemd | clients | node | containers | faketime | dnsperf) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, nginx, consul, prometheus, browser, systemd, clients, node, containers, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do

@@ -3,15 +3,18 @@
 # needs, stops whatever it starts, and can be run again.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/prepare.sh"
+. "$home/scripts/containers.sh"
 
 usage() {
   cat <<'EOF'
-usage: scripts/test.sh [--full]
+usage: scripts/test.sh [--containers | --full]
 
   (no option)  The gate, at most 15 minutes on two cores: unit tests, scenarios, 200 simulator seeds, and on real servers
                the engine contract and a failover of MySQL, MariaDB, Redis and Elasticsearch.
                Installs these servers, BIND, Knot and Prometheus if they are missing.
-  --full       Every test, about 90 minutes: also Error Prone, 2,000 seeds, mutants, packages, the browser and the documentation site.
+  --containers Only the tests of the images and compose.yaml, about 10 minutes. Uses the running Docker engine, or as root starts
+               one. Needs no registry; variables such as HA_MYSQL_IMAGE select other images (docs/contributing/development.md).
+  --full       Every test, about 100 minutes: also Error Prone, 2,000 seeds, mutants, packages, containers, the browser and the documentation site.
                Also installs Valkey, the newest Redis, RocketMQ, PowerDNS, HAProxy, Chromium, systemd-nspawn and Sentinel clients.
 
 Tests that partition the network or mount a file system need root with CAP_SYS_ADMIN. Otherwise they are listed as skipped.
@@ -23,12 +26,12 @@ EOF
 tier=gate
 for option in "$@"; do
   case $option in
-    --full) tier=full ;;
+    --containers | --full) tier=${option#--} ;;
     -h | --help)
       usage
       exit 0
       ;;
-    *) die "unknown option '$option' (expected --full, --help or no option)" ;;
+    *) die "unknown option '$option' (expected --containers, --full, --help or no option)" ;;
   esac
 done
 
@@ -50,9 +53,13 @@ cd "$home"
 say "installing missing servers"
 if [ "$tier" = full ]; then
   scripts/install-servers.sh
+  prepare_containers
   options=(-Ppackages,thorough)
   # Maven would not recompile classes that are up to date, so Error Prone would not see them.
   rm -rf ./{*,*/*}/target/{classes,test-classes}
+elif [ "$tier" = containers ]; then
+  prepare_containers
+  options=(-Dit.groups=containers -Dtest=NoUnitTests -Dsurefire.failIfNoSpecifiedTests=false)
 else
   scripts/install-servers.sh mysql mariadb redis elasticsearch bind knot prometheus
   options=('-Dit.groups=gate & !full-only')
@@ -89,4 +96,4 @@ if [ -d integration-tests/testkit/target/lib ]; then
     errors+=("The search for passwords in the test reports failed: see above.")
 fi
 say "the $tier tier took $((SECONDS / 60)) min $((SECONDS % 60)) s"
-exec "${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/testkit/src/main/java/org/haarbiter/report/TestReport.java "$home" "$tier" "$log" "${errors[@]}"
+"${JAVA_HOME:+$JAVA_HOME/bin/}java" integration-tests/testkit/src/main/java/org/haarbiter/report/TestReport.java "$home" "$tier" "$log" "${errors[@]}"

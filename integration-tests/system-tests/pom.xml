@@ -91,7 +91,19 @@
             <executions>
               <execution>
                 <id>default</id>
-                <configuration><excludes><exclude>**/engine/*IT.java</exclude><exclude>**/MemberShardsIT.java</exclude></excludes></configuration>
+                <configuration>
+                  <excludes><exclude>**/engine/*IT.java</exclude><exclude>**/MemberShardsIT.java</exclude><exclude>**/containers/*IT.java</exclude></excludes>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- In the host's network namespace, where Docker's bridges are. -->
+                <id>containers</id>
+                <goals><goal>integration-test</goal></goals>
+                <configuration>
+                  <forkCount>1</forkCount>
+                  <jvm>${java.home}/bin/java</jvm>
+                  <includes><include>**/containers/*IT.java</include></includes>
+                </configuration>
               </execution>
               <execution>
                 <id>engines</id>

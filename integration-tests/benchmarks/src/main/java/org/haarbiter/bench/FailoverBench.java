@@ -2,6 +2,7 @@ package org.haarbiter.bench;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -17,8 +18,11 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToDoubleFunction;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.demo.Demo;
+import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
 import org.haarbiter.testkit.cluster.ArbiterSystem;
+import org.haarbiter.testkit.cluster.ComposeStack;
+import org.haarbiter.testkit.cluster.ContainerFailover;
 import org.haarbiter.testkit.cluster.Distribution;
 import org.haarbiter.testkit.cluster.EnumNames;
 import org.haarbiter.testkit.cluster.FailoverRun;
@@ -127,12 +131,14 @@ public final class FailoverBench implements Callable<Integer> {
             description = "sentinel: repeat the runs with Redis Sentinel, with down-after-milliseconds 5000, 1000"
                     + " and 500. Faults then last 10 s, and the client runs until the server has been back for 20 s; in a"
                     + " partition a second client is on the primary's side. script: fail over mysql or mariadb with a plain script"
-                    + " (no quorum, leases or log), which shows the lower bound on this machine")
+                    + " (no quorum, leases or log), which shows the lower bound on this machine. containers: repeat the runs"
+                    + " with a group of three in the containers of compose.yaml")
     private @Nullable Baseline baseline;
 
     private enum Baseline {
         SENTINEL,
-        SCRIPT
+        SCRIPT,
+        CONTAINERS
     }
 
     /** Parses a baseline name. */
@@ -210,7 +216,30 @@ public final class FailoverBench implements Callable<Integer> {
                 }));
             }
         }
+        if (baseline == Baseline.CONTAINERS) {
+            allSeries.add(measureContainers());
+        }
         return report(allSeries);
+    }
+
+    private Series measureContainers() throws IOException {
+        Series series = new Series();
+        series.systemName = "containers";
+        System.out.println(series.systemName + ":");
+        Path workDir = WorkDirectories.createTemporary("ha-arbiter-bench-");
+        while (series.results.size() < runs) {
+            try (ComposeStack stack = ComposeStack.start(workDir, engine)) {
+                stack.api().awaitStable();
+                FailoverRun.Result result = new ContainerFailover(
+                                stack, ContainerFailover.ContainerFault.valueOf(fault.name()))
+                        .run(engine.isSql() ? DataClient.jdbc() : DataClient.redis(), rate, 1, false);
+                series.lostWrites += result.lost();
+                series.twoWritersMillis += result.twoWritersMillis();
+                series.results.add(result);
+                print(String.format(Locale.ROOT, "run %3d", series.results.size()), result);
+            }
+        }
+        return series;
     }
 
     /** Runs failovers in a test cluster that has just started, and adds their results to the series. */
@@ -225,12 +254,16 @@ public final class FailoverBench implements Callable<Integer> {
     private Series measure(Workload workload) throws IOException, SQLException, InterruptedException {
         Series series = new Series();
         while (series.results.size() < runs) {
-            Path workDir = WorkDirectories.createTemporary("ha-arbiter-bench-");
+            // Docker's volumes are on a disk, so the processes that are compared with them must not use a tmpfs.
+            Path workDir = baseline == Baseline.CONTAINERS
+                    ? WorkDirectories.deleteAtExit(Files.createTempDirectory("ha-arbiter-bench-"))
+                    : WorkDirectories.createTemporary("ha-arbiter-bench-");
             TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault == Fault.PARTITION)
                     .withProfile(profileName())
                     .withMembers(members())
                     .withNodes(nodes);
-            try (TestCluster cluster = TestCluster.open(embeddedDns ? spec.withEmbeddedDns() : spec)) {
+            try (TestCluster cluster =
+                    TestCluster.open(embeddedDns || baseline == Baseline.CONTAINERS ? spec.withEmbeddedDns() : spec)) {
                 cluster.awaitPrimary(START_TIMEOUT);
                 cluster.api().awaitRecovered(TestCluster.GROUP, members(), START_TIMEOUT);
                 cluster.api().awaitStable();
@@ -264,6 +297,17 @@ public final class FailoverBench implements Callable<Integer> {
     }
 
     private Optional<String> validateOptions() {
+        if (baseline == Baseline.CONTAINERS
+                && (engine == TestClusterSpec.Engine.ELASTICSEARCH
+                        || fault == Fault.SWITCHOVER
+                        || members() != ComposeStack.MEMBERS
+                        || client() != FailoverRun.Client.DNS
+                        || profile != Timing.Profile.NORMAL
+                        || warm
+                        || waitReplicas > 0)) {
+            return Optional.of("--baseline containers: supports mysql, mariadb and redis with the faults kill, hang and"
+                    + " partition, and only the defaults of --members, --client, --profile, --warm and --wait");
+        }
         if (baseline == Baseline.SCRIPT
                 && (!engine.isSql() || fault != Fault.KILL || client == FailoverRun.Client.DNS)) {
             return Optional.of(
@@ -299,12 +343,17 @@ public final class FailoverBench implements Callable<Integer> {
 
     private int members() {
         Integer option = members;
+        if (option == null && baseline == Baseline.CONTAINERS) {
+            return ComposeStack.MEMBERS;
+        }
         return option != null ? option : engine == TestClusterSpec.Engine.ELASTICSEARCH ? 2 : DEFAULT_MEMBERS;
     }
 
     private FailoverRun.Client client() {
         FailoverRun.Client option = client;
-        return option != null ? option : baseline == null ? FailoverRun.Client.DNS : FailoverRun.Client.ANY;
+        return option != null
+                ? option
+                : baseline == null || baseline == Baseline.CONTAINERS ? FailoverRun.Client.DNS : FailoverRun.Client.ANY;
     }
 
     /**

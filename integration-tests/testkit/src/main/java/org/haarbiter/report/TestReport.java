@@ -54,6 +54,7 @@ public final class TestReport {
     /** The tiers of {@code scripts/test.sh}. */
     enum Tier {
         GATE,
+        CONTAINERS,
         FULL
     }
 
@@ -73,6 +74,7 @@ public final class TestReport {
         SYSTEMD_ANALYZE("systemd-analyze"),
         /** Installs MySQL 8.0, MySQL 8.4 and Consul. */
         MICROMAMBA("micromamba"),
+        CONTAINER_ENGINE("a container engine"),
         /** A race inside a server, which a test can provoke but not force. Only the test can tell whether it occurred. */
         SERVER_RACE("a race in the server");
 
@@ -109,8 +111,14 @@ public final class TestReport {
                 case PYTHON, SYSTEMD_ANALYZE, MICROMAMBA ->
                     Stream.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator, -1))
                             .noneMatch(directory -> Files.isExecutable(Path.of(directory, phrase)));
+                case CONTAINER_ENGINE -> !dockerResponds();
                 case SERVER_RACE -> true;
             };
+        }
+
+        private static boolean dockerResponds() throws IOException {
+            Process docker = new ProcessBuilder("sh", "-c", "timeout 20 docker info >/dev/null 2>&1").start();
+            return docker.onExit().join().exitValue() == 0;
         }
 
         private static boolean hasCapability(int bit) throws IOException {
@@ -186,10 +194,11 @@ public final class TestReport {
                 .forEach(logDirs::add);
     }
 
-    /** Takes {@code CHECKOUT gate|full MAVEN_LOG [ERROR]...}, prints the report, and exits with 1 unless the run succeeded. */
+    /** Takes {@code CHECKOUT gate|containers|full MAVEN_LOG [ERROR]...}, prints the report, and exits with 1 unless the run succeeded. */
     public static void main(String[] arguments) throws IOException {
-        if (arguments.length < 3 || !arguments[1].matches("gate|full")) {
-            System.err.println("usage: TestReport CHECKOUT gate|full MAVEN_LOG [ERROR]..., got " + List.of(arguments));
+        if (arguments.length < 3 || !arguments[1].matches("gate|containers|full")) {
+            System.err.println(
+                    "usage: TestReport CHECKOUT gate|containers|full MAVEN_LOG [ERROR]..., got " + List.of(arguments));
             System.exit(2);
         }
         Set<Prerequisite> missing = new TreeSet<>();
@@ -281,9 +290,12 @@ public final class TestReport {
         sources.forEach((name, source) -> {
             Matcher declaration = CLASS.matcher(source);
             boolean concrete = declaration.find() && declaration.group(1) == null;
-            boolean inTier =
-                    tier == Tier.FULL || (hasTag(name, "gate", sources) && !hasTag(name, "full-only", sources));
-            if (concrete && (name.endsWith("Test") || (name.endsWith("IT") && inTier))) {
+            boolean inTier = switch (tier) {
+                case GATE -> hasTag(name, "gate", sources) && !hasTag(name, "full-only", sources);
+                case CONTAINERS -> hasTag(name, "containers", sources);
+                case FULL -> true;
+            };
+            if (concrete && (name.endsWith("Test") ? tier != Tier.CONTAINERS : name.endsWith("IT") && inTier)) {
                 expected.add(name);
             }
         });

@@ -31,7 +31,11 @@ public final class WorkDirectories {
 
     /** Creates a work directory that a shutdown hook deletes. */
     public static Path createTemporary(String prefix) throws IOException {
-        Path workDir = create(prefix);
+        return deleteAtExit(create(prefix));
+    }
+
+    /** Registers a shutdown hook that deletes the directory, and returns the directory. */
+    public static Path deleteAtExit(Path workDir) {
         Runtime.getRuntime()
                 .addShutdownHook(new Thread(() -> deleteWithRetries(workDir), "delete-" + workDir.getFileName()));
         return workDir;

@@ -1,0 +1,142 @@
+package org.haarbiter.system.containers;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.haarbiter.testkit.cluster.ComposeStack.TIMEOUT;
+import static org.haarbiter.testkit.cluster.ComposeStack.docker;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.system.SharedResources;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.ContainerFailover.ContainerFault;
+import org.haarbiter.testkit.cluster.TestClusterSpec.Engine;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** Redis with sidecar agents. A Redis primary needs no replica to acknowledge a write, so these tests also cover the watchdog. */
+class RedisContainersIT extends SidecarContract {
+    @RegisterExtension
+    static final SharedResources RESOURCES = new SharedResources("redis-containers");
+
+    RedisContainersIT() {
+        super(Engine.REDIS, RESOURCES);
+    }
+
+    @Order(1)
+    @Test
+    void imagesRunWithoutRootAndAreHealthy() throws IOException {
+        for (String image : List.of("master", "agent", "cli")) {
+            assertThat(docker("inspect", "--format", "{{.Config.User}}", System.getenv("HA_IMAGE_PREFIX") + image))
+                    .isEqualTo("999:999");
+        }
+        for (String service : List.of("master-3", "redis-3-agent")) {
+            awaitHealth(service, "healthy");
+        }
+        // The runtime has only some of the JDK's modules. This command needs those for TLS and certificates.
+        assertThat(docker(
+                        "run",
+                        "--rm",
+                        "--network",
+                        stack().network(),
+                        "--entrypoint",
+                        "bash",
+                        System.getenv("HA_IMAGE_PREFIX") + "master",
+                        "-c",
+                        """
+                        set -e
+                        export HA_HEALTH_URL=https://{host}:7301/health
+                        if ha-healthcheck; then exit 1; fi
+                        ha-master init --directory /tmp/master --address "$(hostname -i)"
+                        ha-master --config /tmp/master/ha-master.yaml &
+                        until ha-healthcheck; do [ $SECONDS -lt 120 ]; sleep 1; done
+                        """))
+                .contains("\"healthy\":true");
+    }
+
+    private void awaitHealth(String service, String status) {
+        Polling.await(service + " is " + status, TIMEOUT)
+                .until(() -> docker("inspect", "--format", "{{.State.Health.Status}}", stack().container(service))
+                        .equals(status));
+    }
+
+    @Order(2)
+    @Test
+    void checkReportsAnAgentWhoseWatchdogIsPaused() throws IOException {
+        String watchdog = stack().container(stack().awaitRecovered() + "-watchdog");
+        awaitUnguarded(false);
+        docker("pause", watchdog);
+        try {
+            awaitUnguarded(true);
+        } finally {
+            docker("unpause", watchdog);
+        }
+        awaitUnguarded(false);
+    }
+
+    private void awaitUnguarded(boolean expected) {
+        Polling.await("hactl check reports an unguarded agent: " + expected, TIMEOUT)
+                .until(() -> {
+                    String output =
+                            stack().tryCompose("run", "--rm", "hactl", "check").combined();
+                    return output.contains("CANDIDATES") && output.contains("AGENT_NOT_GUARDED") == expected;
+                });
+    }
+
+    @Order(20)
+    @ParameterizedTest
+    @EnumSource(names = {"KILL_AGENT", "PAUSE_AGENT", "KILL_WATCHDOG"})
+    void hasOneWriterWhenASidecarFails(ContainerFault fault) throws IOException {
+        failOver(fault);
+    }
+
+    @Order(30)
+    @Test
+    void membersComeBackAtEachOthersAddresses() throws IOException {
+        stack().awaitRecovered();
+        stack().compose("run", "--rm", "redis-cli", "set", "greeting", "hello");
+        List<HostPort> before = addresses();
+        stack().compose("stop");
+        stack().compose("start", "master-1", "master-2", "master-3");
+        // Docker assigns the lowest free address, so each member gets that of its successor.
+        List<String> byAddress = new ArrayList<>(stack().members());
+        byAddress.sort((a, b) -> before.get(stack().members().indexOf(a))
+                .compareTo(before.get(stack().members().indexOf(b))));
+        for (int index : new int[] {2, 0, 1}) {
+            String member = byAddress.get(index);
+            docker("start", stack().container(member + "-watchdog"));
+            docker("start", stack().container(member), stack().container(member + "-agent"));
+        }
+
+        stack().awaitRecovered();
+
+        assertThat(addresses())
+                .zipSatisfy(before, (now, then) -> assertThat(now).isNotEqualTo(then));
+        Polling.await("a client finds the primary by its DNS name", TIMEOUT)
+                .until(() -> stack().tryCompose("run", "--rm", "redis-cli", "set", "greeting", "again", "get")
+                        .out()
+                        .contains("hello"));
+    }
+
+    @Order(40)
+    @Test
+    void checkReportsAnAgentThatNeverHadAWatchdog() throws IOException {
+        awaitUnguarded(false);
+        docker("exec", stack().container("redis-3-agent"), "rm", "/var/lib/ha-arbiter/agent/watchdog.sock");
+        stack().compose("restart", "redis-3-agent");
+
+        awaitUnguarded(true);
+    }
+
+    private List<HostPort> addresses() throws IOException {
+        List<HostPort> addresses = new ArrayList<>();
+        for (String member : stack().members()) {
+            addresses.add(stack().address(member, stack().network()));
+        }
+        return addresses;
+    }
+}
