@@ -20,6 +20,9 @@ public final class EventScheduler {
 
     private static final String OPERATION = "enabling events";
 
+    /** ER_EVENTS_DB_ERROR: with {@code event_scheduler=DISABLED}, MariaDB runs no events and does not list them. */
+    private static final int SCHEDULER_DISABLED = 1577;
+
     /** Lists the events that replication has disabled, among those visible to the account. */
     private static final String REPLICA_DISABLED_SQL =
             "SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS"
@@ -76,7 +79,15 @@ public final class EventScheduler {
     public static void checkEvents(
             MysqlConnection session, @Nullable RunningEvents running, long deadline, ProblemCollector found)
             throws MysqlException {
-        List<QueryResult> results = session.run("SELECT @@global.read_only;" + REPLICA_DISABLED_SQL, deadline);
+        List<QueryResult> results;
+        try {
+            results = session.run("SELECT @@global.read_only;" + REPLICA_DISABLED_SQL, deadline);
+        } catch (MysqlException e) {
+            if (e.code() == SCHEDULER_DISABLED) {
+                return;
+            }
+            throw e;
+        }
         boolean primary = results.get(0).text(0, 0).equals("0") && (running == null || !running.hasSource());
         QueryResult events = results.get(1);
         int[] rows = IntStream.range(0, events.size())
