@@ -43,6 +43,8 @@ x-server: &server
   entrypoint: [bash, /etc/ha-arbiter/containers/start-server.sh]
   environment: {APP_PASSWORD: "${APP_PASSWORD:-trial}"}
   stop_grace_period: 1m
+  # The socket appears when a new server has been initialized. Its agent starts only then.
+  healthcheck: {test: "test -S /var/lib/mysql/mysql.sock || test -S /data/redis.sock", interval: 5s, start_period: 5m}
 
 x-mysql: &mysql
   <<: *server
@@ -168,6 +170,7 @@ services:
   mysql-1-agent:
     <<: [*mysql-1-pod, *sql-agent]
     environment: *mysql-1-environment
+    depends_on: {mysql-1: {condition: service_healthy}}
 
   mysql-2-watchdog:
     <<: *sql-watchdog
@@ -180,6 +183,7 @@ services:
   mysql-2-agent:
     <<: [*mysql-2-pod, *sql-agent]
     environment: *mysql-2-environment
+    depends_on: {mysql-2: {condition: service_healthy}}
 
   mysql-3-watchdog:
     <<: *sql-watchdog
@@ -192,6 +196,7 @@ services:
   mysql-3-agent:
     <<: [*mysql-3-pod, *sql-agent]
     environment: *mysql-3-environment
+    depends_on: {mysql-3: {condition: service_healthy}}
 
   redis-1-watchdog:
     <<: *redis-watchdog
@@ -204,6 +209,7 @@ services:
   redis-1-agent:
     <<: [*redis-1-pod, *redis-agent]
     environment: *redis-1-environment
+    depends_on: {redis-1: {condition: service_healthy}}
 
   redis-2-watchdog:
     <<: *redis-watchdog
@@ -216,6 +222,7 @@ services:
   redis-2-agent:
     <<: [*redis-2-pod, *redis-agent]
     environment: *redis-2-environment
+    depends_on: {redis-2: {condition: service_healthy}}
 
   redis-3-watchdog:
     <<: *redis-watchdog
@@ -228,6 +235,7 @@ services:
   redis-3-agent:
     <<: [*redis-3-pod, *redis-agent]
     environment: *redis-3-environment
+    depends_on: {redis-3: {condition: service_healthy}}
 
   mariadb-1-watchdog:
     <<: *sql-watchdog
@@ -242,6 +250,7 @@ services:
     <<: [*mariadb-1-pod, *sql-agent]
     profiles: [mariadb]
     environment: *mariadb-1-environment
+    depends_on: {mariadb-1: {condition: service_healthy}}
 
   mariadb-2-watchdog:
     <<: *sql-watchdog
@@ -256,6 +265,7 @@ services:
     <<: [*mariadb-2-pod, *sql-agent]
     profiles: [mariadb]
     environment: *mariadb-2-environment
+    depends_on: {mariadb-2: {condition: service_healthy}}
 
   mariadb-3-watchdog:
     <<: *sql-watchdog
@@ -270,6 +280,7 @@ services:
     <<: [*mariadb-3-pod, *sql-agent]
     profiles: [mariadb]
     environment: *mariadb-3-environment
+    depends_on: {mariadb-3: {condition: service_healthy}}
 
 networks:
   default:

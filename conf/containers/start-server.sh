@@ -1,7 +1,8 @@
 #!/bin/bash
-# Starts a server fenced: start-server.sh mysql|mariadb|redis. Creates its accounts, for SQL servers only in an empty data directory.
+# Starts a server fenced: start-server.sh mysql|mariadb|redis [--initialize-only].
+# Creates its accounts, for SQL servers only in an empty data directory.
 # It replaces the official images' entry points, which cannot initialize a server that starts read-only.
-# The host name must end in a number that is unique in the group. APP_PASSWORD is the password of the account 'app'.
+# APP_PASSWORD is the password of the account 'app'.
 set -euo pipefail
 conf=/etc/ha-arbiter
 data=/var/lib/mysql
@@ -31,7 +32,17 @@ GRANT ALL ON app.* TO 'app'@'%';
 SQL
 }
 
-sql_options=(--datadir="$data" --socket="$data/mysql.sock" --pid-file=/tmp/mysqld.pid --server-id=$((10#${HOSTNAME##*-} + 1))
+option=${2:-}
+start() { [ "$option" = --initialize-only ] || exec "$@"; }
+
+# A replica skips the transactions that carry its own server ID, so a member that starts again with an empty volume needs a new one.
+server_id() {
+  local file=$data/.server-id-$HOSTNAME
+  [ -s "$file" ] || echo $(((RANDOM << 15 | RANDOM) + 1)) >"$file"
+  cat "$file"
+}
+
+sql_options=(--datadir="$data" --socket="$data/mysql.sock" --pid-file=/tmp/mysqld.pid
   --log-bin=binlog --relay-log=relay --skip-name-resolve --event-scheduler=DISABLED)
 case ${1:-} in
   mysql)
@@ -43,7 +54,7 @@ case ${1:-} in
     fi
     # The lock of a killed server may name a pid that another process has now.
     rm -f "$data/mysql.sock.lock"
-    exec mysqld --defaults-file="$conf/mysql-fenced.cnf" "${sql_options[@]}" --secure-file-priv=NULL --mysqlx=OFF
+    start mysqld --defaults-file="$conf/mysql-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=NULL --mysqlx=OFF
     ;;
   mariadb)
     if [ ! -d "$data/mysql" ]; then
@@ -54,7 +65,7 @@ case ${1:-} in
           'REPLICATION SLAVE'
       } | mariadbd --no-defaults --bootstrap --datadir="$data"
     fi
-    exec mariadbd --defaults-file="$conf/mariadb-fenced.cnf" "${sql_options[@]}" --secure-file-priv=/usr/share
+    start mariadbd --defaults-file="$conf/mariadb-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=/usr/share
     ;;
   redis)
     umask 077
@@ -76,7 +87,7 @@ user ha_agent on >$agent nocommands resetkeys resetchannels +ping +info +replica
 user repl on >$replication nocommands resetkeys resetchannels +psync +sync +replconf +ping
 user app on >$APP_PASSWORD ~* &* +@all -@admin -@dangerous +role +info
 CONF
-    exec redis-server /data/redis.conf
+    start redis-server /data/redis.conf
     ;;
   *)
     echo "start-server.sh: the engine is '${1:-}' (must be mysql, mariadb or redis)." >&2

@@ -73,6 +73,16 @@ spec:
           volumeMounts:
             - {name: secret, mountPath: /run/secret}
             - {name: credentials, mountPath: /run/credentials}
+        - name: initialize
+          image: mysql:8.4
+          command: [bash, /etc/ha-arbiter/start-server.sh, mysql, --initialize-only]
+          env: &server-environment
+            - {name: APP_PASSWORD, valueFrom: {secretKeyRef: {name: mysql-credentials, key: app-password}}}
+          securityContext: *unprivileged
+          volumeMounts: &server-mounts
+            - {name: server, mountPath: /etc/ha-arbiter}
+            - {name: credentials, mountPath: /run/credentials, readOnly: true}
+            - {name: data, mountPath: /var/lib/mysql, subPath: mysql}
         # Sidecars stop after the server, so the agent can report its exit.
         - name: watchdog
           image: ha-arbiter/agent:0.1.0
@@ -95,15 +105,11 @@ spec:
         - name: mysql
           image: mysql:8.4
           command: [bash, /etc/ha-arbiter/start-server.sh, mysql]
-          env:
-            - {name: APP_PASSWORD, valueFrom: {secretKeyRef: {name: mysql-credentials, key: app-password}}}
+          env: *server-environment
           securityContext: *unprivileged
           resources: {requests: {cpu: 500m, memory: 1Gi}}
           readinessProbe: {httpGet: {path: /primary, port: 9201}, periodSeconds: 1, failureThreshold: 1}
-          volumeMounts:
-            - {name: server, mountPath: /etc/ha-arbiter}
-            - {name: credentials, mountPath: /run/credentials, readOnly: true}
-            - {name: data, mountPath: /var/lib/mysql, subPath: mysql}
+          volumeMounts: *server-mounts
       volumes:
         - {name: settings, configMap: {name: mysql-agent}}
         - {name: server, configMap: {name: mysql-server}}

@@ -20,6 +20,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.haarbiter.testkit.Polling;
+import org.haarbiter.testkit.cluster.CommandOutput;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -57,6 +60,15 @@ abstract class SidecarContract {
 
     ComposeStack stack() {
         return Objects.requireNonNull(stack);
+    }
+
+    @Order(0)
+    @Test
+    void newGroupHasNoWarnings() {
+        Polling.await("hactl check succeeds", TIMEOUT).untilAsserted(() -> {
+            CommandOutput check = stack().tryCompose("run", "--rm", "hactl", "check");
+            assertThat(check.exitCode()).as(check.combined()).isZero();
+        });
     }
 
     @Order(10)
