@@ -444,16 +444,18 @@ install_clients() {
 }
 
 # root_file_system NAME SUITE PACKAGE,...: creates $servers_dir/images/NAME.tar. As in the official images, the servers' directories
-# belong to user 999.
+# belong to user 999, and the image of plain Debian has none of them.
 root_file_system() {
   local archive=$servers_dir/images/$1.tar mirror
+  local directories='cd "$1" && rm -rf var/lib/mysql && install -d -o 999 -g 999 var/lib/mysql data && install -d -o 65534 prometheus'
+  [ "$1" != debian ] || directories=true
   [ ! -e "$archive" ] || return 0
   need_mmdebstrap "the image $1"
   say "containers: creating $archive (up to a minute)"
   mkdir -p "$servers_dir/images"
   as_root mmdebstrap --quiet --variant=apt --format=tar --aptopt='Acquire::Check-Valid-Until "false"' --include="$3" \
     --dpkgopt='path-exclude=/usr/share/doc/*' --dpkgopt='path-exclude=/usr/share/locale/*' --dpkgopt='force-unsafe-io' \
-    --customize-hook='cd "$1" && rm -rf var/lib/mysql && install -d -o 999 -g 999 var/lib/mysql data && install -d -o 65534 prometheus' \
+    --customize-hook="$directories" \
     "$2" "$archive.building" "deb [signed-by=$keyring] $mirror $2 main" ||
     fail "mmdebstrap could not create $archive from the machine's Debian mirror. Check the network, then run this script again."
   as_root mv "$archive.building" "$archive"

@@ -11,8 +11,9 @@ RUN jlink --output /opt/java --no-header-files --no-man-pages --add-modules \
 
 FROM ${OS_IMAGE}
 # RocksDB needs libstdc++, and the health check needs curl. Any user may create a state directory in /var/lib/ha-arbiter.
+# A new volume gets its owner from the image of the container that declares it, which for the servers' data is the watchdog's.
 RUN apt-get update && apt-get install -y --no-install-recommends curl libstdc++6 && apt-get clean && rm -rf /var/lib/apt/lists/* \
-  && install -d -m 1777 /var/lib/ha-arbiter && install -d /etc/ha-arbiter
+  && install -d -m 1777 /var/lib/ha-arbiter && install -d /etc/ha-arbiter && install -d -o 999 -g 999 /var/lib/mysql /data
 COPY --from=runtime /opt/java /opt/java
 COPY healthcheck /usr/local/bin/ha-healthcheck
 RUN chmod 755 /usr/local/bin/ha-healthcheck
