@@ -3,11 +3,13 @@
 servers_dir=${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}
 engine_pid=
 
-# Removes the containers, networks and volumes of the tests, which an interrupted run leaves behind. ComposeStack chooses the name.
+# Removes the containers, networks and volumes of the tests, which an interrupted run leaves behind. ComposeStack chooses the prefix,
+# and Testcontainers appends six random characters.
 remove_test_containers() {
-  docker ps --all --quiet --filter 'name=^ha-arbiter-test' | xargs -r docker rm --force --volumes >/dev/null
-  docker network ls --quiet --filter 'name=^ha-arbiter-test' | xargs -r docker network rm >/dev/null
-  docker volume ls --quiet --filter 'name=^ha-arbiter-test' | xargs -r docker volume rm >/dev/null
+  local filter='name=^ha-arbiter-test[a-z0-9]{6}[-_]'
+  docker ps --all --quiet --filter "$filter" | xargs -r docker rm --force --volumes >/dev/null
+  docker network ls --quiet --filter "$filter" | xargs -r docker network rm >/dev/null
+  docker volume ls --quiet --filter "$filter" | xargs -r docker volume rm >/dev/null
 }
 
 stop_containers() {
@@ -23,7 +25,10 @@ stop_containers() {
 # Returns 1 with the reason in HA_NO_CONTAINERS if there is none.
 start_engine() {
   ! docker info >/dev/null 2>&1 || return 0
-  export HA_NO_CONTAINERS="none is running, and starting one requires root"
+  # An engine without a bridge deletes docker0, even if it belongs to another engine.
+  export HA_NO_CONTAINERS="this host has an engine (docker0 exists), but 'docker info' fails"
+  [ ! -e /sys/class/net/docker0 ] || return 1
+  HA_NO_CONTAINERS="none is running, and starting one requires root"
   [ "$(id -u)" = 0 ] || return 1
   local run=/run/ha-arbiter-docker log=$home/target/dockerd.log until=$((SECONDS + 60))
   mkdir -p "$run" "$home/target"
