@@ -66,18 +66,19 @@ final class RunningAgent {
                 ProcessTable.ageMillis((int) ProcessHandle.current().pid())
                         + settings.timing().heartbeatIntervalMillis();
         long renewalNanos = Ticker.SYSTEM.nanos() - TimeUnit.MILLISECONDS.toNanos(sinceRenewalMillis);
-        TlsContext tls = settings.tls() == null ? null : TlsContext.load(settings.tls());
-        if (tls != null) {
-            tls.warmUp();
-        }
-        // Before the engine resolves the name. No waiting: an earlier agent may have left a lease that only the stop
-        // hook ends.
-        HostNames.requireLocal(settings.identity().agent());
         this.lock = acquireLock(settings);
+        TlsContext tls;
         Engine engine;
         try {
+            // First, so that a failed start causes a fence: an earlier agent may have left the server writable.
             watchdogClient.start();
             unit.add(watchdogClient);
+            tls = settings.tls() == null ? null : TlsContext.load(settings.tls());
+            if (tls != null) {
+                tls.warmUp();
+            }
+            // Before the engine resolves the name. No waiting, which would delay that fence.
+            HostNames.requireLocal(settings.identity().agent());
             engine = settings.server().open();
         } catch (IOException | RuntimeException e) {
             abortStart();

@@ -45,13 +45,17 @@ class ServerWatchdogTest {
     private Thread watchdog;
 
     private AgentSettings settings(String member) {
+        return settings(member, "127.0.0.1");
+    }
+
+    private AgentSettings settings(String member, String agentHost) {
         return new AgentSettings(
                 new MemberIdentity(
                         "guarded",
                         member,
                         "here",
                         new HostPort("127.0.0.1", 13_306),
-                        new HostPort("127.0.0.1", 17_409),
+                        new HostPort(agentHost, 17_409),
                         true),
                 List.of(new HostPort("127.0.0.1", 1)),
                 directory,
@@ -164,6 +168,17 @@ class ServerWatchdogTest {
             ping(next);
             assertThat(fences).hasValue(0);
         }
+    }
+
+    @Test
+    void agentWhoseNameDoesNotResolveCausesFence() throws Exception {
+        watchdog.start();
+        AgentSettings unresolvable = settings("a", "agent.invalid");
+
+        assertThatIOException()
+                .isThrownBy(() -> new RunningAgent(unresolvable, ServiceManager.none(), status -> {}))
+                .withMessageContaining("own address");
+        assertThat(fenceStarted.tryAcquire(WAIT_MILLIS, TimeUnit.MILLISECONDS)).isTrue();
     }
 
     @Test
