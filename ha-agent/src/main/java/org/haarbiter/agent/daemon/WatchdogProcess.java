@@ -33,8 +33,11 @@ final class WatchdogProcess {
     /** The last valid settings, by socket. */
     private final Map<Path, Source> sources = new ConcurrentHashMap<>();
 
-    /** Each file's modification time when it was last read. */
+    /** Each file's modification time when it was last applied. */
     private final Map<Path, Long> versions = new HashMap<>();
+
+    /** The last error of each rejected file. It is retried, because the cause may be another file or a directory. */
+    private final Map<Path, String> errors = new HashMap<>();
 
     WatchdogProcess(SettingsFiles files) {
         this.files = files;
@@ -64,11 +67,16 @@ final class WatchdogProcess {
         try {
             for (Path file : files.list()) {
                 Long version = Files.exists(file) ? file.toFile().lastModified() : 0;
-                if (!version.equals(versions.put(file, version))) {
+                if (!version.equals(versions.get(file))) {
                     try {
                         apply(file);
+                        versions.put(file, version);
+                        errors.remove(file);
                     } catch (SettingsException | IOException e) {
-                        LOG.error("{} was rejected: {}", file, e.getMessage());
+                        String error = String.valueOf(e.getMessage());
+                        if (!error.equals(errors.put(file, error))) {
+                            LOG.error("{} was rejected: {}", file, error);
+                        }
                     }
                 }
             }
