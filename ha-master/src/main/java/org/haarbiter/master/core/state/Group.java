@@ -421,6 +421,16 @@ public record Group(
         });
     }
 
+    /** The group with a member at another address. The IP addresses of its former host name no longer apply. */
+    Group withAddress(Member member, HostPort address) {
+        TreeMap<String, SortedSet<String>> hosts = new TreeMap<>(dns.serving().hosts());
+        if (isResolvedByLeader(member.name()) && !member.address().host().equals(address.host())) {
+            hosts.remove(member.name());
+        }
+        return withMember(member.withAddress(address))
+                .withServing(new ServingMembers(dns.serving().healthy(), hosts));
+    }
+
     Group withMember(Member member) {
         TreeMap<String, Member> changed = new TreeMap<>(members);
         changed.put(member.name(), member);

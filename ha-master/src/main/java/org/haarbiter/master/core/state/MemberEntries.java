@@ -398,7 +398,7 @@ public final class MemberEntries {
                 if (member == null || !member.address().equals(entry.getValue().from())) {
                     return state;
                 }
-                changed = changed.withMember(member.withAddress(entry.getValue().to()));
+                changed = changed.withAddress(member, entry.getValue().to());
                 details.put("address_" + member.name(), entry.getValue().toString());
             }
             String text = "address changed: " + describe() + ": " + reason;
