@@ -171,7 +171,7 @@ public final class AgentMain {
             // The engine is not closed: that would wait for threads, and the process is about to exit.
             return StopHook.fence(
                             settings,
-                            settings.server().open(),
+                            StopHook.openEngine(settings),
                             multiServer ? StopHook.MULTI_SERVER_TIMEOUT : StopHook.TIMEOUT)
                     ? 0
                     : 1;

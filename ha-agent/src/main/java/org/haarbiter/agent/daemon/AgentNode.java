@@ -278,7 +278,7 @@ public final class AgentNode implements AutoCloseable {
         Goal goal = core.goal();
         if (goal != null) {
             connectivityChecker.onGoal(goal);
-            sourceName.watch(goal.source());
+            sourceName.watch(goal);
         }
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();

@@ -79,6 +79,7 @@ final class RunningAgent {
             }
             // Before the engine resolves the name. No waiting, which would delay that fence.
             HostNames.requireLocal(settings.identity().agent());
+            OwnAddressFile.save(settings);
             engine = settings.server().open();
         } catch (IOException | RuntimeException e) {
             abortStart();

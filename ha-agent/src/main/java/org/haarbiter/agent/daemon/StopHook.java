@@ -96,9 +96,15 @@ final class StopHook {
      * Fences the server using a temporary engine, for callers whose process keeps running. The outcome is only logged.
      */
     static void fenceAndClose(AgentSettings settings) {
-        try (Engine engine = settings.server().open()) {
+        try (Engine engine = openEngine(settings)) {
             fence(settings, engine, TIMEOUT);
         }
+    }
+
+    /** Opens an engine that needs no resolver to reach the server. */
+    static Engine openEngine(AgentSettings settings) {
+        OwnAddressFile.load(settings);
+        return settings.server().open();
     }
 
     /**

@@ -14,6 +14,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.transport.AddressCache;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,6 +51,9 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int BUFFER_BYTES = 64 * 1024;
     private static final long RESPONSE_TIMEOUT_NANOS = 200_000_000;
 
+    /** Applies only if the name was not resolved ahead. A fence may be waiting. */
+    private static final long LOOKUP_TIMEOUT_NANOS = 500_000_000;
+
     private final int port;
     private final byte[][] addresses;
     private final Memory out = new Memory((long) BATCH_SIZE * REQUEST_BYTES);
@@ -82,7 +86,7 @@ public final class ConnectionReset implements AutoCloseable {
         byte[][] found = {};
         Problem problem = null;
         try {
-            InetAddress[] all = InetAddress.getAllByName(server.host());
+            InetAddress[] all = AddressCache.get(server, LOOKUP_TIMEOUT_NANOS).toArray(InetAddress[]::new);
             found = new byte[all.length][];
             for (int i = 0; i < all.length; i++) {
                 found[i] = toIpv6(all[i].getAddress());

@@ -17,6 +17,8 @@ public final class HostNames {
     /** How often a connected link checks that its host name still resolves to the address that it is connected to. */
     public static final long RECHECK_MILLIS = 2_000;
 
+    private static final String REMEDY = "; correct the name, or try again when DNS has this host's address";
+
     private HostNames() {}
 
     /** Makes the JVM cache answers and failures for 1 s, instead of 30 s and 10 s. Effective only before the first lookup. */
@@ -42,13 +44,17 @@ public final class HostNames {
      * @throws IOException if the name does not resolve, or resolves to another host; the message is for operators
      */
     public static InetAddress requireLocal(HostPort address) throws IOException {
-        String remedy = "; correct the name, or try again when DNS has this host's address";
         InetAddress resolved;
         try {
             resolved = InetAddress.getByName(address.host());
         } catch (UnknownHostException e) {
-            throw new IOException("own address " + address + ": the name cannot be resolved" + remedy, e);
+            throw new IOException("own address " + address + ": the name cannot be resolved" + REMEDY, e);
         }
+        return requireLocal(address, resolved);
+    }
+
+    /** Like {@link #requireLocal(HostPort)}, for an answer that is already known. Does not block. */
+    public static InetAddress requireLocal(HostPort address, InetAddress resolved) throws IOException {
         if (address.numeric()) {
             return resolved;
         }
@@ -58,7 +64,7 @@ public final class HostNames {
         } catch (BindException e) {
             throw new IOException(
                     "own address " + address + ": the name resolves to " + resolved.getHostAddress()
-                            + ", which is not an address of this host" + remedy,
+                            + ", which is not an address of this host" + REMEDY,
                     e);
         }
     }

@@ -9,6 +9,7 @@ import javax.net.ssl.SSLContext;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.tls.TlsSettings;
+import org.haarbiter.common.transport.AddressCache;
 import org.haarbiter.common.transport.HostNames;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -67,7 +68,15 @@ final class RedisConnections {
         }
         InetAddress resolved = localAddress;
         if (resolved == null) {
-            resolved = HostNames.requireLocal(settings.address());
+            try {
+                resolved = HostNames.requireLocal(
+                        settings.address(),
+                        AddressCache.get(settings.address(), deadlineNanos - System.nanoTime())
+                                .get(0));
+            } catch (IOException e) {
+                AddressCache.refresh(settings.address().host());
+                throw e;
+            }
             localAddress = resolved;
         }
         return new RedisConnection(

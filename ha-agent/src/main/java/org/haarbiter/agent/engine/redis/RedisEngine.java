@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
+import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -87,7 +88,7 @@ public final class RedisEngine implements Engine {
         this.probe = new RedisProbe(settings, connections, exitHandler, housekeeper, lossEstimator);
         this.operations = new RedisOperations(
                 settings, connections, probe, exitHandler, connectionReset, commandConnection, fenceConnection);
-        this.preparer = new RedisPreparer(settings, connections, housekeeper);
+        this.preparer = new RedisPreparer(settings, connections, housekeeper, probe.sourceNames());
         housekeeper.start();
     }
 
@@ -276,9 +277,13 @@ public final class RedisEngine implements Engine {
             throw new EngineException(operation + ": a rebuild of this server is already in progress");
         }
         try {
+            long deadline = beginChange(timeout);
+            HostPort address = probe.sourceNames().select(donor, deadline - System.nanoTime());
             new FullResync(settings, slowConnection, marker)
-                    .run(probe.monitor().requireKnown(operation), donor, progress, beginChange(timeout));
+                    .run(probe.monitor().requireKnown(operation), address, progress, deadline);
             probe.onFullResync();
+        } catch (UnknownHostException e) {
+            throw new EngineException(operation + ": " + e.getMessage(), e);
         } finally {
             rebuilding.set(false);
         }

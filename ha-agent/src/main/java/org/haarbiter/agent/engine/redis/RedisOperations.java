@@ -1,6 +1,7 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.io.IOException;
+import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
@@ -38,6 +39,9 @@ final class RedisOperations {
      * harmless.
      */
     private static final long READ_ONLY_TIMEOUT_NANOS = 1_000_000_000;
+
+    /** The wait for a name that has never been resolved. The step is retried, and a seal may be queued behind it. */
+    private static final long LOOKUP_TIMEOUT_NANOS = 200_000_000;
 
     private static final long UNDO_TIMEOUT_NANOS = 1_500_000_000;
     private static final long POLL_NANOS = 500_000;
@@ -572,16 +576,30 @@ final class RedisOperations {
         if (!snapshot.info().readOnly()) {
             commands.add(new String[] {"CONFIG", "SET", "replica-read-only", "yes"});
         }
+        HostPort current = snapshot.info().source();
         boolean sourceChanges =
-                primary || !request.source().equals(snapshot.info().source());
-        if (sourceChanges) {
+                primary || !request.source().equals(probe.sourceNames().nameOf(current));
+        HostPort target;
+        try {
+            target = probe.sourceNames()
+                    .select(request.source(), Math.min(LOOKUP_TIMEOUT_NANOS, deadline - System.nanoTime()));
+        } catch (UnknownHostException e) {
+            if (primary
+                    || (current != null
+                            && (sourceChanges || !snapshot.info().link().up()))) {
+                // It must not stay a primary, keep its old source, or resolve the name itself.
+                Object unused = seal(deadline);
+            }
+            throw new EngineException(operation + ": " + e.getMessage(), e);
+        }
+        if (primary || !target.equals(current)) {
             reconnects = 0;
             nextReconnectNanos = System.nanoTime() + RECONNECT_DELAY_NANOS;
-            commands.add(replicaOf(request.source()));
-        } else if (request.reconnect() || shouldReconnect(snapshot.info())) {
+            commands.add(replicaOf(target));
+        } else if (sourceChanges || shouldReconnect(snapshot.info())) {
             // Repeating REPLICAOF alone has no effect. The replication history is kept, so a partial resync follows.
             commands.add(STOP_REPLICATION);
-            commands.add(replicaOf(request.source()));
+            commands.add(replicaOf(target));
         }
         if (hasDrainSettings) {
             // Only after it has become a replica; otherwise it would accept writes in between.

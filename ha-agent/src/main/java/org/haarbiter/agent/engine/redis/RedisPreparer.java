@@ -52,13 +52,19 @@ final class RedisPreparer implements ServerPreparer {
     private final OriginalSettings originals;
     private final SentinelHandover sentinels;
     private final RedisHousekeeper housekeeper;
+    private final SourceNames sourceNames;
 
     /** The values before the first role command of this process; null before that command and after a release. */
     private volatile @Nullable Map<String, String> beforeFirstCommand;
 
     private volatile boolean recorded;
 
-    RedisPreparer(RedisSettings settings, RedisConnections connections, RedisHousekeeper housekeeper) {
+    RedisPreparer(
+            RedisSettings settings,
+            RedisConnections connections,
+            RedisHousekeeper housekeeper,
+            SourceNames sourceNames) {
+        this.sourceNames = sourceNames;
         this.settings = settings;
         this.connections = connections;
         this.housekeeper = housekeeper;
@@ -200,6 +206,11 @@ final class RedisPreparer implements ServerPreparer {
         // The server keeps its role. Only the spelling of its source, such as a host name, is restored.
         if (!replicated || state.source().isEmpty() || !isSameServer(address(source), address(state.source()))) {
             values.remove(REPLICA_OF);
+            HostPort name = state.source().isEmpty() ? null : sourceNames.nameOf(address(state.source()));
+            if (name != null && !name.numeric()) {
+                // No agent will follow the name any more.
+                values.put(REPLICA_OF, name.host() + " " + name.port());
+            }
         }
         values.entrySet()
                 .removeIf(entry ->

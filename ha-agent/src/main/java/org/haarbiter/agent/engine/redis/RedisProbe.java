@@ -55,6 +55,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private final ExitHandler exitHandler;
     private final RedisHousekeeper housekeeper;
     private final PersistenceLossEstimator lossEstimator;
+    private final SourceNames sourceNames;
     private final LastContactTracker lastContact = new LastContactTracker();
     private final RejectedConnections rejectedConnections = new RejectedConnections("maxclients");
     private final ServerMonitor<RedisProcess> monitor;
@@ -86,11 +87,16 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
         this.exitHandler = exitHandler;
         this.housekeeper = housekeeper;
         this.lossEstimator = lossEstimator;
+        this.sourceNames = new SourceNames(settings.stateDirectory());
         this.monitor = new ServerMonitor<>(
                 settings.address(),
                 this,
                 settings.timeouts().probeTimeoutMillis(),
                 settings.timeouts().busyTimeoutMillis());
+    }
+
+    SourceNames sourceNames() {
+        return sourceNames;
     }
 
     ServerMonitor<RedisProcess> monitor() {
@@ -365,7 +371,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 && info.link().downSeconds() >= LINK_DOWN_SECONDS) {
             problems.add(Problem.warning(
                     ProblemCode.REPLICATION_ERROR,
-                    "The replication link to " + info.source() + " has been down for "
+                    "The replication link to " + sourceNames.nameOf(info.source()) + " has been down for "
                             + info.link().downSeconds() + " s.",
                     "Read the cause in the server's log."));
         }
@@ -417,7 +423,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                         info.instance().version(),
                         writable && !info.loading()),
                 new ReplicationStatus(
-                        info.source(),
+                        sourceNames.nameOf(info.source()),
                         hasSource && (info.link().up() || info.syncing()),
                         hasSource && info.link().up() && !info.syncing() && !info.loading(),
                         position,

@@ -3,6 +3,9 @@ package org.haarbiter.system.operations;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.net.DatagramPacket;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,6 +93,7 @@ class HostNamesIT {
                 restartOneAtATime();
                 restartAllWithStaleNames();
                 failOver();
+                loseResolver();
             } finally {
                 for (Writer writer : writers.values()) {
                     writer.stop();
@@ -107,6 +111,7 @@ class HostNamesIT {
     }
 
     private void startCluster() throws Exception {
+        Files.writeString(workDir.resolve("resolv.conf"), "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n");
         publish(HOSTS, addresses);
         for (String master : MASTERS) {
             configureMaster(master);
@@ -210,6 +215,59 @@ class HostNamesIT {
                             view -> !view.primary().equals(primary));
         }
         awaitHealthy();
+    }
+
+    /** The members' lookups hang for longer than this test waits. Redis still fails over, and the stop hook still fences it. */
+    private void loseResolver() throws Exception {
+        List<DatagramSocket> resolvers = new ArrayList<>();
+        try {
+            for (String member : MEMBERS) {
+                resolvers.add(host(member).call(() -> new DatagramSocket(53, InetAddress.getLoopbackAddress())));
+            }
+            publish(MEMBERS, Map.of());
+            for (DatagramSocket resolver : resolvers) {
+                resolver.setSoTimeout((int) TIMEOUT.toMillis());
+                resolver.receive(new DatagramPacket(new byte[512], 512));
+            }
+            String old = group(REDIS).primary();
+            server(REDIS, old).kill9();
+            api().await(
+                            REDIS,
+                            "has failed over",
+                            TIMEOUT,
+                            view -> !view.primary().equals(old));
+            String primary = group(REDIS).primary();
+            String replica = MEMBERS.stream()
+                    .filter(member -> !member.equals(old) && !member.equals(primary))
+                    .findFirst()
+                    .orElseThrow();
+            Polling.await(replica + " replicates from the new primary's IP address", TIMEOUT)
+                    .untilAsserted(() -> assertThat(redisInfo(replica))
+                            .contains("master_host:" + address(primary), "master_link_status:up"));
+
+            ChildProcess agent = Objects.requireNonNull(daemons.get(primary));
+            agent.kill9();
+            agent.awaitExit(TIMEOUT);
+            assertThat(redisInfo(primary)).contains("role:master");
+            List<String> hook = new ArrayList<>(host(primary).commandPrefix());
+            hook.addAll(List.of(
+                    "env",
+                    "SERVICE_RESULT=signal",
+                    Checkout.launcher("ha-agent"),
+                    "fence-after-stop",
+                    "--config",
+                    workDir.resolve(primary).resolve("agents/redis.yaml").toString()));
+            assertThat(CommandOutput.run(new ProcessBuilder(hook)).combined())
+                    .contains("the stop hook fenced the server");
+        } finally {
+            resolvers.forEach(DatagramSocket::close);
+        }
+    }
+
+    private String redisInfo(String member) throws Exception {
+        try (Jedis root = ((RedisServer) server(REDIS, member)).connect(TestAccount.ROOT)) {
+            return root.info("replication");
+        }
     }
 
     /** Waits until DNS and Sentinel have the current addresses and both replicas acknowledge, and checks that no write is lost. */
@@ -465,7 +523,7 @@ class HostNamesIT {
                 prefix.addAll(List.of(
                         "sh",
                         "-c",
-                        "mount --bind \"$0\" /etc/hosts && exec \"$@\"",
+                        "mount --bind \"$0\" /etc/hosts && mount --bind \"${0%/*}/resolv.conf\" /etc/resolv.conf && exec \"$@\"",
                         workDir.resolve(name + ".hosts").toString()));
                 return prefix;
             }
