@@ -90,6 +90,7 @@ class HostNamesIT {
             opened.hosts().forEach(node -> addresses.put(node.name(), node.address()));
             try {
                 startCluster();
+                restartReplicaAgent();
                 restartOneAtATime();
                 restartAllWithStaleNames();
                 failOver();
@@ -138,6 +139,19 @@ class HostNamesIT {
         writers.put(SQL, new Writer(SQL, DataClient.jdbc()));
         writers.put(REDIS, new Writer(REDIS, DataClient.redisWithWait(2, 1_000)));
         awaitHealthy();
+    }
+
+    /** The new agent finds Redis replicating from an IP address, and must keep the link. */
+    private void restartReplicaAgent() throws Exception {
+        assertThat(redisInfo("db2")).contains("master_host:" + address("db1"));
+        ChildProcess agent = Objects.requireNonNull(daemons.get("db2"));
+        agent.kill9();
+        agent.awaitExit(TIMEOUT);
+        Files.writeString(log("db2"), "");
+        agent.start();
+        awaitLog("db2", "replicate from db1.test:" + port(REDIS));
+        awaitHealthy();
+        assertThat(Files.readString(log("db2"))).doesNotContain("REPLICAOF " + address("db1"));
     }
 
     /** A master, a replica, and then the primary, which gets the replica's old address. */
