@@ -35,6 +35,8 @@ x-agent: &agent
 x-watchdog: &watchdog
   <<: *agent
   init: true
+  # A failover of MySQL or MariaDB waits for a replica that is looking up the old primary's name.
+  dns_opt: ["timeout:1", "attempts:1"]
   healthcheck: {disable: true}
   depends_on: {credentials: {condition: service_completed_successfully}}
 

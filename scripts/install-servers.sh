@@ -463,7 +463,11 @@ root_file_system() {
 
 install_containers() {
   local prefix=$servers_dir/docker-compose mirror
-  docker info >/dev/null 2>&1 || on_path dockerd >/dev/null || apt_install docker.io iptables
+  if ! docker info >/dev/null 2>&1 && ! on_path dockerd >/dev/null; then
+    apt_install docker.io iptables
+    # The service would change the firewall at the next boot. The tests start their own engine.
+    ! on_path systemctl >/dev/null || as_root systemctl --quiet disable docker.service docker.socket containerd.service
+  fi
   on_path docker >/dev/null || apt_install docker-cli
   if ! docker compose version >/dev/null 2>&1 && [ ! -d "$prefix/config" ]; then
     # Debian 12 has only version 1. The program is written in Go, so that of the next release runs here too.

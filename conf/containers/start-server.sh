@@ -32,6 +32,12 @@ GRANT ALL ON app.* TO 'app'@'%';
 SQL
 }
 
+# is_new: true if the data directory must be initialized. Discards what an interrupted initialization has left.
+is_new() {
+  [ ! -e "$data/.initializing" ] || rm -rf "${data:?}"/*
+  [ -z "$(ls --ignore lost+found "$data")" ] && touch "$data/.initializing"
+}
+
 option=${2:-}
 start() { [ "$option" = --initialize-only ] || exec "$@"; }
 
@@ -46,24 +52,25 @@ sql_options=(--datadir="$data" --socket="$data/mysql.sock" --pid-file=/tmp/mysql
   --log-bin=binlog --relay-log=relay --skip-name-resolve --event-scheduler=DISABLED)
 case ${1:-} in
   mysql)
-    if [ ! -d "$data/mysql" ]; then
+    if is_new; then
       accounts 'CONNECTION_ADMIN, SYSTEM_VARIABLES_ADMIN, REPLICATION_SLAVE_ADMIN, REPLICATION CLIENT, SERVICE_CONNECTION_ADMIN, SYSTEM_USER, RELOAD, CLONE_ADMIN' \
         'REPLICATION SLAVE, BACKUP_ADMIN' >/tmp/accounts.sql
       mysqld --no-defaults --initialize-insecure --datadir="$data" --secure-file-priv=NULL --init-file=/tmp/accounts.sql
-      rm /tmp/accounts.sql
+      rm /tmp/accounts.sql "$data/.initializing"
     fi
     # The lock of a killed server may name a pid that another process has now.
     rm -f "$data/mysql.sock.lock"
     start mysqld --defaults-file="$conf/mysql-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=NULL --mysqlx=OFF
     ;;
   mariadb)
-    if [ ! -d "$data/mysql" ]; then
+    if is_new; then
       mariadb-install-db --no-defaults --datadir="$data" --skip-test-db --skip-name-resolve --auth-root-authentication-method=socket >/dev/null
       {
         echo 'FLUSH PRIVILEGES;'
         accounts 'BINLOG MONITOR, REPLICA MONITOR, READ_ONLY ADMIN, REPLICATION MASTER ADMIN, REPLICATION SLAVE ADMIN, CONNECTION ADMIN, PROCESS, RELOAD' \
           'REPLICATION SLAVE'
       } | mariadbd --no-defaults --bootstrap --datadir="$data"
+      rm "$data/.initializing"
     fi
     start mariadbd --defaults-file="$conf/mariadb-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=/usr/share
     ;;

@@ -57,6 +57,8 @@ spec:
       shareProcessNamespace: true
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # A failover waits for a replica that is looking up the old primary's name.
+      dnsConfig: {options: [{name: timeout, value: "1"}, {name: attempts, value: "1"}]}
       terminationGracePeriodSeconds: 120
       securityContext:
         {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
