@@ -5,8 +5,9 @@ import static org.haarbiter.testkit.cluster.ComposeStack.TIMEOUT;
 import static org.haarbiter.testkit.cluster.ComposeStack.docker;
 
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.system.SharedResources;
 import org.haarbiter.testkit.Polling;
@@ -97,25 +98,34 @@ class RedisContainersIT extends SidecarContract {
     @Order(30)
     @Test
     void membersComeBackAtEachOthersAddresses() throws IOException {
-        stack().awaitRecovered();
+        String primary = stack().awaitRecovered();
         stack().compose("run", "--rm", "redis-cli", "set", "greeting", "hello");
-        List<HostPort> before = addresses();
-        stack().compose("stop");
-        stack().compose("start", "master-1", "master-2", "master-3");
-        // Docker assigns the lowest free address, so each member gets that of its successor.
-        List<String> byAddress = new ArrayList<>(stack().members());
-        byAddress.sort((a, b) -> before.get(stack().members().indexOf(a))
-                .compareTo(before.get(stack().members().indexOf(b))));
-        for (int index : new int[] {2, 0, 1}) {
-            String member = byAddress.get(index);
-            docker("start", stack().container(member + "-watchdog"));
-            docker("start", stack().container(member), stack().container(member + "-agent"));
+        NavigableMap<HostPort, String> replicas = new TreeMap<>();
+        for (String member : stack().members()) {
+            if (!member.equals(primary)) {
+                replicas.put(stack().address(member, stack().network()), member);
+            }
         }
+        for (String member : replicas.values()) {
+            stack().compose("rm", "--stop", "--force", member, member + "-agent", member + "-watchdog");
+            stack().compose("create", member + "-agent");
+        }
+        // Docker assigns the lowest free address.
+        for (String member : replicas.descendingMap().values()) {
+            for (String service : List.of(member + "-watchdog", member, member + "-agent")) {
+                docker("start", stack().container(service));
+            }
+        }
+        String moved = replicas.lastEntry().getValue();
+        assertThat(stack().address(moved, stack().network())).isNotEqualTo(replicas.lastKey());
 
         stack().awaitRecovered();
+        Polling.await("the switchover is accepted", TIMEOUT)
+                .until(() -> stack().tryCompose("run", "--rm", "hactl", "promote", "redis", moved, "--reason", "test")
+                                        .exitCode()
+                                == 0
+                        || stack().awaitRecovered().equals(moved));
 
-        assertThat(addresses())
-                .zipSatisfy(before, (now, then) -> assertThat(now).isNotEqualTo(then));
         Polling.await("a client finds the primary by its DNS name", TIMEOUT)
                 .until(() -> stack().tryCompose("run", "--rm", "redis-cli", "set", "greeting", "again", "get")
                         .out()
@@ -130,13 +140,5 @@ class RedisContainersIT extends SidecarContract {
         stack().compose("restart", "redis-3-agent");
 
         awaitUnguarded(true);
-    }
-
-    private List<HostPort> addresses() throws IOException {
-        List<HostPort> addresses = new ArrayList<>();
-        for (String member : stack().members()) {
-            addresses.add(stack().address(member, stack().network()));
-        }
-        return addresses;
     }
 }
