@@ -14,6 +14,8 @@ FROM ${OS_IMAGE}
 # A new volume gets its owner from the image of the container that declares it, which for the servers' data is the watchdog's.
 RUN apt-get update && apt-get install -y --no-install-recommends curl libstdc++6 && apt-get clean && rm -rf /var/lib/apt/lists/* \
   && install -d -m 1777 /var/lib/ha-arbiter && install -d /etc/ha-arbiter && install -d -o 999 -g 999 /var/lib/mysql /data
+# hactl records its user's name in the audit log.
+RUN getent passwd 999 || echo 'ha-arbiter:x:999:999::/tmp:/usr/sbin/nologin' >>/etc/passwd
 COPY --from=runtime /opt/java /opt/java
 COPY healthcheck /usr/local/bin/ha-healthcheck
 RUN chmod 755 /usr/local/bin/ha-healthcheck
