@@ -9,6 +9,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.HeartbeatResponder;
@@ -120,7 +121,27 @@ class CompromisedAgentTest extends TenGroupFixture {
 
     @Test
     void nodeAddressChangesAreRateLimited() {
-        ScenarioAgent attacker = new ScenarioAgent("g0", "c/n0");
+        adopt("search", "north", "elasticsearch", PositionKind.STREAM_OFFSETS);
+        ScenarioAgent attacker = new ScenarioAgent("search", "c/n0");
+        agents.put(new MemberName("search", "c"), attacker);
+        for (String member : List.of("a", "b", "c")) {
+            ScenarioAgent node = agent(new MemberName("search", member));
+            node.set(LINE, "engine", "elasticsearch");
+            node.set(LINE, "received", "orders-0:7");
+        }
+        attacker.set(LINE, "elected-term", "1");
+        advance(3_000);
+        assertThat(countNodeMoves(attacker)).isBetween(30, 40);
+    }
+
+    @Test
+    void agentOfASingleServerCannotPublishNodeAddresses() {
+        countNodeMoves(new ScenarioAgent("g0", "c/n0"));
+        assertThat(state.groups().values())
+                .allSatisfy(group -> assertThat(group.dns().serving().hosts()).isEmpty());
+    }
+
+    private int countNodeMoves(ScenarioAgent attacker) {
         attacker.set(LINE, "elected-term", "1");
         int entries = 0;
         for (int i = 0; i < FLOOD_SIZE; i++) {
@@ -133,7 +154,7 @@ class CompromisedAgentTest extends TenGroupFixture {
                 entries++;
             }
         }
-        assertThat(entries).isBetween(30, 40);
+        return entries;
     }
 
     @Test

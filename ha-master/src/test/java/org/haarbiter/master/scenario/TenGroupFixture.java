@@ -69,6 +69,10 @@ abstract class TenGroupFixture {
     }
 
     void adopt(String group, String site) {
+        adopt(group, site, "mysql", PositionKind.MYSQL_GTID);
+    }
+
+    void adopt(String group, String site, String engine, PositionKind positionKind) {
         String otherSite = site.equals("north") ? "south" : "north";
         TreeMap<String, Member> members = new TreeMap<>();
         for (String name : List.of("a", "b", "c")) {
@@ -88,8 +92,8 @@ abstract class TenGroupFixture {
         String instance = agent(new MemberName(group, "a")).heartbeat().report().instance();
         apply(new MemberEntries.GroupAdopted(
                 group,
-                "mysql",
-                PositionKind.MYSQL_GTID,
+                engine,
+                positionKind,
                 Policy.LOSSLESS,
                 new MemberEntries.GroupAdopted.InitialPrimary("a", instance, 1, ""),
                 false,
