@@ -82,6 +82,7 @@ public final class AgentNode implements AutoCloseable {
     private final CompletenessFile completenessFile;
     private final AgentLoop loop;
     private final ConnectivityChecker connectivityChecker;
+    private final UsageSampler usageSampler = new UsageSampler();
     private final SourceNameWatcher sourceName = new SourceNameWatcher(this::onSourceMoved);
     private final StateDirectoryProbe stateProbe;
     private final AdoptionMarker adoption;
@@ -223,6 +224,7 @@ public final class AgentNode implements AutoCloseable {
         }
         masters.forEach(LinkClient::start);
         connectivityChecker.start();
+        usageSampler.start(engine);
         stateProbe.start();
     }
 
@@ -409,6 +411,7 @@ public final class AgentNode implements AutoCloseable {
             connectivityChecker.onReplicationStatus(report.replication());
         }
         return withLinkProblems(report.withWatchdog(watchdog.status())
+                .withUsage(usageSampler.usage())
                 .withPreparation(preparation.status(report.instance()))
                 .withEligibility(
                         report.eligibility().withConnectivityFailures(connectivityChecker.connectivityFailures())));
@@ -550,6 +553,7 @@ public final class AgentNode implements AutoCloseable {
     public void close() {
         loop.close();
         connectivityChecker.close();
+        usageSampler.close();
         sourceName.close();
         if (renewer != null) {
             renewer.close();

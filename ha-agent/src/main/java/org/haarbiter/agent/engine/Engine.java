@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.jspecify.annotations.Nullable;
 
@@ -197,6 +198,16 @@ public interface Engine extends AutoCloseable {
      */
     default @Nullable ConnectivityFailure checkConnectivity(HostPort server, Duration timeout) {
         return null;
+    }
+
+    /**
+     * Measures the server's use of disk, memory and connections, and omits what is unknown. Called on a dedicated
+     * thread, which a hung disk may block.
+     *
+     * @throws EngineException if the measurement fails
+     */
+    default List<ResourceUsage> measureUsage() throws EngineException {
+        return List.of();
     }
 
     /** The connection limits and rejection counts of the engine's own listeners. */

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param node the agent's local node if the member is a cluster; null for a single server. For a cluster, the other
  *     components describe the cluster as seen by this node; only {@code instance} and a {@code state} of dead, hung or
  *     starting refer to the node itself
+ * @param usage the peak usage of each resource in the last few minutes; unknown resources are omitted
  * @param problems the problems that the agent has detected, other than the promotion blockers in {@code eligibility}
  * @param eligibility the server's eligibility for promotion
  * @param preparation the result of the goal's task; null if there is no task, or it is still running
@@ -37,6 +38,7 @@ public record MemberReport(
         PeerLeaseStatus peerLeaseStatus,
         WatchdogStatus watchdog,
         @Nullable ClusterNode node,
+        List<ResourceUsage> usage,
         List<Problem> problems,
         Eligibility eligibility,
         @Nullable PreparationStatus preparation)
@@ -45,12 +47,13 @@ public record MemberReport(
     /** The {@link #priority} of a member that is promoted only as a last resort. */
     public static final int LAST_PRIORITY = 10_000;
 
-    /** Copies the list. */
+    /** Copies the lists. */
     public MemberReport {
+        usage = List.copyOf(usage);
         problems = List.copyOf(problems);
     }
 
-    /** Creates a report without the result of a task. */
+    /** Creates a report without resource usage or the result of a task. */
     public MemberReport(
             Identity identity,
             ServerStatus server,
@@ -75,6 +78,7 @@ public record MemberReport(
                 peerLeaseStatus,
                 watchdog,
                 node,
+                List.of(),
                 problems,
                 eligibility,
                 null);
@@ -246,6 +250,7 @@ public record MemberReport(
                 && peerLeaseStatus.equalsIgnoringProgress(other.peerLeaseStatus)
                 && Objects.equals(watchdog, other.watchdog)
                 && Objects.equals(node, other.node)
+                && usage.equals(other.usage)
                 && Objects.equals(preparation, other.preparation)
                 && Objects.equals(problems, other.problems)
                 && Objects.equals(eligibility, other.eligibility);
@@ -275,6 +280,7 @@ public record MemberReport(
                 peerLeaseStatus.withLastRequest(lastLeaseRequestMillis),
                 watchdog,
                 node,
+                usage,
                 problems,
                 eligibility,
                 preparation);
@@ -293,6 +299,7 @@ public record MemberReport(
                 peerLeaseStatus,
                 watchdog,
                 node,
+                usage,
                 problems,
                 eligibility,
                 status);
@@ -304,6 +311,25 @@ public record MemberReport(
                 || (source() != null
                         && preparation != null
                         && preparation.sourceAddresses().contains(address));
+    }
+
+    /** A copy with this resource usage. */
+    public MemberReport withUsage(List<ResourceUsage> newUsage) {
+        return new MemberReport(
+                identity,
+                server,
+                replication,
+                epochs,
+                ackStatus,
+                data,
+                priority,
+                peerLeaseStatus,
+                watchdog,
+                node,
+                newUsage,
+                problems,
+                eligibility,
+                preparation);
     }
 
     /** A copy with other problems. */
@@ -329,6 +355,7 @@ public record MemberReport(
                 peerLeaseStatus,
                 watchdog,
                 node,
+                usage,
                 problems,
                 eligibility,
                 preparation);
@@ -366,6 +393,7 @@ public record MemberReport(
                 peerLeaseStatus,
                 watchdog,
                 node.without(nonServingNodes),
+                usage,
                 newProblems,
                 eligibility,
                 preparation);
@@ -383,6 +411,7 @@ public record MemberReport(
                 peerLeaseStatus,
                 newWatchdog,
                 node,
+                usage,
                 newProblems,
                 newEligibility,
                 preparation);

@@ -31,6 +31,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -199,6 +200,7 @@ public final class MessageDecoder {
                 peerLeaseStatus(message.getPeerLeaseStatus()),
                 watchdog(message.getWatchdog()),
                 message.hasNode() ? node(kind, message.getNode()) : null,
+                usage(message.getUsageList()),
                 identity.attributeProblems(problems("report.problems", message.getProblemsList())),
                 eligibility(identity, message.getEligibility()),
                 message.hasPreparation() ? preparation(message.getPreparation()) : null);
@@ -235,6 +237,24 @@ public final class MessageDecoder {
             case SEVERITY_WARNING, UNRECOGNIZED -> Severity.WARNING;
             case SEVERITY_CRITICAL -> Severity.CRITICAL;
         };
+    }
+
+    private static List<ResourceUsage> usage(List<ResourceUsageMessage> messages) throws WireException {
+        ResourceUsage.Resource[] resources = ResourceUsage.Resource.values();
+        if (messages.size() > resources.length) {
+            throw new WireException("report.usage", messages.size() + " resources", "at most " + resources.length);
+        }
+        List<ResourceUsage> usage = new ArrayList<>();
+        for (ResourceUsageMessage message : messages) {
+            if (message.getLimit() < 1) {
+                throw new WireException("report.usage.limit", message.getLimit(), "1 or more");
+            }
+            usage.add(new ResourceUsage(
+                    constant("report.usage.resource", resources, message.getResource()),
+                    nonNegative("report.usage.used", message.getUsed()),
+                    message.getLimit()));
+        }
+        return usage;
     }
 
     private Eligibility eligibility(MemberReport.Identity identity, EligibilityMessage message) throws WireException {

@@ -20,6 +20,7 @@ import org.haarbiter.common.model.PreparationStatus;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerState;
@@ -245,6 +246,12 @@ public final class MessageEncoder {
         ClusterNode node = report.node();
         if (node != null) {
             message.setNode(encode(node));
+        }
+        for (ResourceUsage usage : report.usage()) {
+            message.addUsage(ResourceUsageMessage.newBuilder()
+                    .setResource(usage.resource().name())
+                    .setUsed(usage.used())
+                    .setLimit(usage.limit()));
         }
         addProblems(report.problems(), message::addProblems);
         return message.build();

@@ -27,6 +27,7 @@ import org.haarbiter.common.model.PriorPosition;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerChange.Purpose;
@@ -84,6 +85,10 @@ public final class RandomMessages {
                 new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1, stamp()),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
+                random.nextBoolean()
+                        ? List.of()
+                        : List.of(new ResourceUsage(
+                                pick(ResourceUsage.Resource.values()), count(), 1 + random.nextInt(1_000))),
                 identity.attributeProblems(problems()),
                 new Eligibility(
                         identity.attributeProblems(problems()),

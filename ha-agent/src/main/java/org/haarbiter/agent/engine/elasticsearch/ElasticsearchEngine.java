@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.elasticsearch;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineCapabilities;
@@ -16,8 +17,10 @@ import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.common.http.HttpClientException;
 import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
@@ -164,6 +167,15 @@ public final class ElasticsearchEngine implements Engine {
         throw new EngineException("cannot rebuild from " + donor
                 + ": the arbiter does not rebuild Elasticsearch clusters; restore a snapshot manually, and let the stream's"
                 + " consumer resume from there");
+    }
+
+    @Override
+    public List<ResourceUsage> measureUsage() throws EngineException {
+        try {
+            return housekeeper.measureUsage();
+        } catch (HttpClientException e) {
+            throw new EngineException("reading the nodes' disk usage: " + e.getMessage(), e);
+        }
     }
 
     @Override

@@ -21,6 +21,7 @@ import org.haarbiter.common.http.JsonHttpClient;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +56,7 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     private volatile boolean shardsMissing;
     private volatile String missingShards = "";
     private volatile boolean diskFull;
+    private volatile boolean electedNode;
     private volatile String fullestDisk = "";
     private volatile boolean closed;
 
@@ -168,6 +170,8 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
     /** Processes a probe, and starts a check if one is due. Called on the probe thread. */
     void onProbe(ElasticsearchProbe.NodeProcess node, ElasticsearchClusterState state, boolean adopted) {
         storedMismatch = state.mismatch();
+        boolean elected = state.electedNodeId().equals(node.id());
+        electedNode = elected;
         addresses.keySet().retainAll(state.nodeNames().keySet());
         boolean addressesMissing =
                 !addresses.keySet().containsAll(state.nodeNames().keySet());
@@ -176,7 +180,6 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
         if (nanos - (needsDiagnosis ? nextDiagnosisNanos : nextCheckNanos) < 0) {
             return;
         }
-        boolean elected = state.electedNodeId().equals(node.id());
         if (adopted && elected && state.incarnation().isEmpty()) {
             // startShards must run first, and it uses the same executor.
             return;
@@ -394,27 +397,50 @@ final class ElasticsearchHousekeeper implements AutoCloseable {
                 : ": " + String.join("; ", found.subList(0, Math.min(MAX_LISTED_SHARDS, found.size()))) + more;
     }
 
-    private String describeFullestDisk() throws HttpClientException {
-        String found = "";
-        double minFreeRatio = 1;
+    /** A data path of a node. */
+    private record Disk(String node, String path, long availableBytes, long totalBytes) {
+        ResourceUsage usage() {
+            return new ResourceUsage(ResourceUsage.Resource.DISK, Math.max(0, totalBytes - availableBytes), totalBytes);
+        }
+    }
+
+    private @Nullable Disk findFullestDisk() throws HttpClientException {
+        Disk fullest = null;
         JsonNode stats = request("GET", "/_nodes/stats/fs?timeout=1s&filter_path=nodes.*.name,nodes.*.fs.data", "");
         for (JsonNode node : stats.path("nodes")) {
-            for (JsonNode disk : node.path("fs").path("data")) {
-                long total = disk.path("total_in_bytes").asLong(0);
-                long available = disk.path("available_in_bytes").asLong(0);
-                if (total > 0 && (double) available / total <= minFreeRatio) {
-                    minFreeRatio = (double) available / total;
-                    found = String.format(
-                            Locale.ROOT,
-                            "; the fullest disk is on node %s, %s: %d MB of %d MB left",
-                            node.path("name").asText(),
-                            disk.path("path").asText(),
-                            available >> 20,
-                            total >> 20);
+            for (JsonNode data : node.path("fs").path("data")) {
+                Disk disk = new Disk(
+                        node.path("name").asText(),
+                        data.path("path").asText(),
+                        data.path("available_in_bytes").asLong(0),
+                        data.path("total_in_bytes").asLong(0));
+                if (disk.totalBytes() > 0
+                        && (fullest == null
+                                || disk.usage().ratio() >= fullest.usage().ratio())) {
+                    fullest = disk;
                 }
             }
         }
-        return found;
+        return fullest;
+    }
+
+    private String describeFullestDisk() throws HttpClientException {
+        Disk disk = findFullestDisk();
+        return disk == null
+                ? ""
+                : String.format(
+                        Locale.ROOT,
+                        "; the fullest disk is on node %s, %s: %d MB of %d MB left",
+                        disk.node(),
+                        disk.path(),
+                        disk.availableBytes() >> 20,
+                        disk.totalBytes() >> 20);
+    }
+
+    /** The usage of the cluster's fullest disk; empty unless this is the elected node, which reports for the cluster. Blocks. */
+    List<ResourceUsage> measureUsage() throws HttpClientException {
+        Disk disk = electedNode ? findFullestDisk() : null;
+        return disk == null ? List.of() : List.of(disk.usage());
     }
 
     private List<String> readPartitions(List<Problem> found) {

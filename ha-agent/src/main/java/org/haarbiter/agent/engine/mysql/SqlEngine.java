@@ -41,6 +41,7 @@ import org.haarbiter.agent.engine.mysql.workarounds.StallResolver;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -223,6 +224,11 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     @Override
     public final Path dataDirectory() {
         return settings().dataDirectory();
+    }
+
+    @Override
+    public final List<ResourceUsage> measureUsage() throws EngineException {
+        return observer.measureUsage();
     }
 
     @Override

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.HostUsage;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.disk.DiskCanary;
 import org.haarbiter.agent.engine.disk.SecondaryDiskMonitor;
@@ -35,6 +36,7 @@ import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.position.PositionKind;
@@ -101,6 +103,19 @@ final class SqlObserver implements AutoCloseable {
         this.canary =
                 new DiskCanary(settings.dataDirectory(), settings.timeouts().diskTimeoutMillis(), local::isAdopted);
         canary.start();
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#measureUsage}. The connections are those of the last probe. */
+    List<ResourceUsage> measureUsage() throws EngineException {
+        List<ResourceUsage> usage = new ArrayList<>();
+        HostUsage.addDisk(usage, local.settings().dataDirectory());
+        HostUsage.addMemory(usage);
+        ReplicaStatus status = lastStatus;
+        if (status != null) {
+            HostUsage.addConnections(
+                    usage, status.connections().open(), status.connections().limit());
+        }
+        return usage;
     }
 
     /** Discards what is known about the previous server process. */

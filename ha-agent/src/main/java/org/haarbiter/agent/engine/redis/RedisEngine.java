@@ -5,6 +5,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -15,6 +16,7 @@ import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.ExitListener;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.HostUsage;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -25,6 +27,7 @@ import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
@@ -99,6 +102,27 @@ public final class RedisEngine implements Engine {
     @Override
     public EngineCapabilities capabilities() {
         return CAPABILITIES;
+    }
+
+    @Override
+    public List<ResourceUsage> measureUsage() throws EngineException {
+        List<ResourceUsage> usage = new ArrayList<>();
+        ServerInfo info = probe.latestInfo();
+        if (info == null) {
+            return usage;
+        }
+        HostUsage.addDisk(usage, dataDirectory());
+        ServerInfo.Memory memory = info.memory();
+        // A cache that may evict any key is meant to be full.
+        if (memory.maxBytes() > 0 && !memory.policy().startsWith("allkeys-")) {
+            usage.add(new ResourceUsage(
+                    ResourceUsage.Resource.MEMORY, Math.max(0, memory.usedBytes()), memory.maxBytes()));
+        } else {
+            HostUsage.addMemory(usage);
+        }
+        HostUsage.addConnections(
+                usage, info.clients().connected(), info.clients().max());
+        return usage;
     }
 
     @Override

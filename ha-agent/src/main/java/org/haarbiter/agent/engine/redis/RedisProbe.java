@@ -58,6 +58,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     private final SourceNames sourceNames;
     private final LastContactTracker lastContact = new LastContactTracker();
     private final RejectedConnections rejectedConnections = new RejectedConnections("maxclients");
+    private volatile @Nullable ServerInfo latestInfo;
     private final ServerMonitor<RedisProcess> monitor;
 
     /** The failed replicated commands of the attached process. */
@@ -311,6 +312,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
      * @param onProbeThread true if called on the probe thread, which alone updates the trackers
      */
     private Observation buildObservation(ServerInfo info, Object configReply, boolean onProbeThread) {
+        latestInfo = info;
         RedisProcess server = Objects.requireNonNull(monitor.server());
         String version = info.instance().version();
         if (!ServerVersion.isAtLeast(version, 7, 0, 0)) {
@@ -463,6 +465,12 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                 && config != null
                 && config.stopsOnSaveError()
                 && !config.savePoints().isEmpty();
+    }
+
+    /** The latest INFO response; null before the first. Thread-safe. */
+    @Nullable
+    ServerInfo latestInfo() {
+        return latestInfo;
     }
 
     /** Why the server rejects clients or writes; null if it does not. */

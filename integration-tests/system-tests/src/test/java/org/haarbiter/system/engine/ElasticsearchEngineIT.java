@@ -95,6 +95,9 @@ class ElasticsearchEngineIT {
                 await(engine, obs -> obs.state() == ServerState.RUNNING);
                 engine.promote(new PromoteRequest(1, "", 0), () -> true, COMMAND_TIMEOUT);
                 await(engine, Observation::writable);
+                assertThat(engine.measureUsage())
+                        .map(usage -> usage.resource().label())
+                        .containsExactly("disk");
 
                 putSettings(node, "\"cluster.routing.allocation.enable\":\"none\"");
                 putSettings(node, "\"cluster.blocks.read_only_allow_delete\":true");

@@ -28,6 +28,7 @@ import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.testkit.DatabaseServer;
@@ -129,6 +130,14 @@ abstract class EngineContract<S extends DatabaseServer> {
 
     static <S extends DatabaseServer> Set<Long> rows(EngineNode<S> node) {
         return node.rows();
+    }
+
+    @Test
+    void measuresResourceUsage() throws Exception {
+        startNodes(1);
+        List<ResourceUsage> usage = nodes.get(0).engine.measureUsage();
+        assertThat(usage).map(ResourceUsage::resource).containsExactly(ResourceUsage.Resource.values());
+        assertThat(usage).allMatch(each -> each.used() > 0 && each.used() < each.limit());
     }
 
     @Test
