@@ -39,6 +39,11 @@ durability: lossless                # lossless | bounded | available; for newly 
 # on-quorum-loss: peer-lease        # fence: without masters, primaries reject writes once their leases expire
 # drain-timeout-millis: 5000        # how long a switchover may block writes
 
+# reports:                          # scheduled reports (docs/how-to/reports.md); the same on every master
+#   schedules: [weekly, monthly]
+#   target: 99.99
+#   mail: {server: "smtp.example.com:587", credentials-file: /etc/ha-arbiter/smtp.yaml, from: arbiter@example.com, to: [dba@example.com]}
+
 # hooks:                            # executables that the leader runs before and after switches (docs/how-to/hooks.md); the same on every master
 #   before: /etc/ha-arbiter/hooks/before-switch   # before a switchover, which waits for it, and when a failover begins
 #   after: /etc/ha-arbiter/hooks/after-switch     # once the new primary is writable, or the switchover was aborted

@@ -10,7 +10,7 @@
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
-# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py and PyMySQL.
+# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
 # Their services are not started, but Debian enables them for the next boot. The tests do not use them, so you may disable them with systemctl.
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
 # mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge into .../mysql-8.0 and .../mysql-8.4. It needs micromamba;
@@ -429,6 +429,7 @@ install_clients() {
   local source=$home/integration-tests/system-tests/src/test/clients target=$servers_dir/clients
   /usr/bin/python3 -c 'import redis.sentinel' 2>/dev/null || apt_install python3-redis
   /usr/bin/python3 -c 'import pymysql' 2>/dev/null || apt_install python3-pymysql
+  /usr/bin/python3 -c 'import aiosmtpd' 2>/dev/null || apt_install python3-aiosmtpd
   install_node
   if cmp -s "$source/package-lock.json" "$target/installed.json"; then
     say "clients: $target"

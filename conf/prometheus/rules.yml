@@ -203,6 +203,14 @@ groups:
           summary: "A master has missed its scheduled backup"
           description: "'hactl status' names the master and the cause."
           runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#backup_failed'
+      - alert: ArbiterReportFailing
+        expr: max(ha_problems{code="REPORT_DELIVERY_FAILED"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A scheduled report is not delivered"
+          description: "'hactl status' names the server and its error. The leader keeps retrying."
+          runbook_url: '{{ range query "arbiter:runbook:info" }}{{ .Labels.url }}{{ end }}#report_delivery_failed'
       - alert: ArbiterDnsPending
         expr: max by (group) (ha_dns_pending) == 1
         for: 10s

@@ -577,6 +577,28 @@ tests:
       - eval_time: 4m
         alertname: ArbiterBackupFailing
         exp_alerts: []
+  - name: ArbiterReportFailing fires
+    interval: 10s
+    input_series:
+      - *master
+      - {series: 'ha_problems{group="", code="REPORT_DELIVERY_FAILED", severity="warning", instance="m1"}', values: '1x100'}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: ArbiterReportFailing
+        exp_alerts:
+          - exp_labels: {severity: "warning"}
+            exp_annotations:
+              summary: "A scheduled report is not delivered"
+              description: "'hactl status' names the server and its error. The leader keeps retrying."
+              runbook_url: "http://m1:7301/docs/how-to/troubleshooting.md#report_delivery_failed"
+  - name: ArbiterReportFailing is quiet
+    interval: 10s
+    input_series:
+      - {series: 'ha_problems{group="", code="REPORT_DELIVERY_FAILED", severity="warning", instance="m1"}', values: '1x30 stale'}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: ArbiterReportFailing
+        exp_alerts: []
   - name: ArbiterDnsPending fires
     interval: 10s
     input_series:

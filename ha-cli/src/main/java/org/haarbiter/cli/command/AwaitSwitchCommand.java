@@ -8,7 +8,6 @@ import java.util.function.Predicate;
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.ExitCode;
 import org.haarbiter.cli.client.AdminClient;
-import org.haarbiter.cli.output.OutageFormat;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.CommandResult;
@@ -17,6 +16,7 @@ import org.haarbiter.common.api.GroupView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.OutageView;
 import org.haarbiter.common.api.SwitchView;
+import org.haarbiter.common.report.OutageFormat;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 

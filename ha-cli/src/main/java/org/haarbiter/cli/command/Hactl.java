@@ -66,7 +66,8 @@ public final class Hactl {
                     WatchCommand.class,
                     TopologyCommand.class,
                     LogCommand.class,
-                    ReportCommand.class),
+                    ReportCommand.class,
+                    SendReportCommand.class),
             new Category(
                     "Troubleshooting", CheckCommand.class, WhyCommand.class, ExplainCommand.class, NoteCommand.class),
             new Category(

@@ -5,9 +5,9 @@ import static org.haarbiter.cli.output.TablePrinter.padRight;
 
 import org.haarbiter.cli.CliException;
 import org.haarbiter.cli.client.AdminClient;
-import org.haarbiter.cli.output.OutageFormat;
 import org.haarbiter.cli.output.TablePrinter;
 import org.haarbiter.common.api.WhyView;
+import org.haarbiter.common.report.OutageFormat;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;

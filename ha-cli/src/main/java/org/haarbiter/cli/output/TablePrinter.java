@@ -10,6 +10,7 @@ import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Locale;
+import org.haarbiter.common.report.OutageFormat;
 import org.jspecify.annotations.Nullable;
 
 /** Formats borderless tables and optionally coloured text. */
@@ -94,16 +95,7 @@ public record TablePrinter(boolean colored) {
 
     /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it is unknown. */
     public static String duration(@Nullable Long millis) {
-        if (millis == null || millis < 0) {
-            return "-";
-        }
-        if (millis < 1_000) {
-            return millis + " ms";
-        }
-        if (millis < 120_000) {
-            return String.format(Locale.ROOT, "%.1f s", millis / 1_000.0);
-        }
-        return millis < 7_200_000 ? millis / 60_000 + " min" : millis / 3_600_000 + " h";
+        return OutageFormat.duration(millis);
     }
 
     /** Formats a Unix timestamp to the second, in the local time zone. */

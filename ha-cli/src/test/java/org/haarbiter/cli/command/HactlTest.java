@@ -282,16 +282,6 @@ class HactlTest {
     }
 
     @Test
-    void availabilityIsNeverRoundedUp() {
-        assertThat(ReportCommand.percent(0.999_999_999)).isEqualTo("99.99999 %");
-        assertThat(ReportCommand.percent(1)).isEqualTo("100 %");
-        assertThat(ReportCommand.nines(0.999)).isEqualTo("3");
-        assertThat(ReportCommand.nines(0.9989)).isEqualTo("2");
-        assertThat(ReportCommand.nines(0.5)).isEqualTo("0");
-        assertThat(ReportCommand.nines(1)).isEqualTo("all");
-    }
-
-    @Test
     void groupShowListsMembersLeaseAndDns() {
         HactlResult result = hactl("group", "show", "orders", "--positions");
 

@@ -518,14 +518,12 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
             @Nullable String group, @Nullable String site, long sinceAtMillis, boolean local) {
         return respond(
                 local,
-                () -> Views.report(
-                        state.recentEvents(),
-                        state,
-                        masterInfo(),
-                        group,
-                        site,
-                        sinceAtMillis,
-                        System.currentTimeMillis()));
+                () -> Views.report(state.recentEvents(), state, masterInfo(), group, site, periodSince(sinceAtMillis)));
+    }
+
+    private static Views.ReportPeriod periodSince(long sinceMillis) {
+        long nowMillis = System.currentTimeMillis();
+        return new Views.ReportPeriod(sinceMillis, nowMillis, nowMillis, 99.99);
     }
 
     @Override

@@ -165,6 +165,13 @@ public sealed interface AdminCommand {
      */
     record RepairDns(@Nullable String group, String actor, String reason) implements AdminCommand {}
 
+    /**
+     * Sends a report to the configured mail recipients and webhook, once and without a retry.
+     *
+     * @param periodMillis how far back the report starts, 1 s to 366 days
+     */
+    record SendReport(long periodMillis, String actor, String reason) implements AdminCommand {}
+
     /** A command on one endpoint, the {@code member} of an endpoint group. */
     sealed interface EndpointScoped extends AdminCommand {
         /** The endpoint group. */

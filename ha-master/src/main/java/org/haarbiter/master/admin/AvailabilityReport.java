@@ -39,24 +39,36 @@ final class AvailabilityReport {
             lowerBound |= other.lowerBound;
         }
 
-        ReportView.Row toLine(String name) {
+        ReportView.Row toLine(String name, double targetPercent) {
+            long budgetMillis = Math.round(observedMillis * (100 - targetPercent) / 100);
             double availability = observedMillis <= 0 ? 1 : 1 - Math.min(1, (double) downMillis / observedMillis);
             return new ReportView.Row(
-                    name, availability, observedMillis, downMillis, failovers, switchovers, longestMillis, lowerBound);
+                    name,
+                    availability,
+                    observedMillis,
+                    downMillis,
+                    budgetMillis,
+                    downMillis <= budgetMillis,
+                    failovers,
+                    switchovers,
+                    longestMillis,
+                    lowerBound);
         }
     }
 
     private final @Nullable String site;
     private final long fromMillis;
     private final long toMillis;
+    private final long nowMillis;
     private final TreeMap<String, TreeMap<String, Totals>> totalsByGroup = new TreeMap<>();
     private final List<ReportView.Outage> outages = new ArrayList<>();
     private final TreeMap<String, List<Double>> phases = new TreeMap<>();
 
-    private AvailabilityReport(@Nullable String site, long fromMillis, long toMillis) {
+    private AvailabilityReport(@Nullable String site, long fromMillis, long toMillis, long nowMillis) {
         this.site = site;
         this.fromMillis = fromMillis;
         this.toMillis = toMillis;
+        this.nowMillis = nowMillis;
     }
 
     /**
@@ -83,12 +95,11 @@ final class AvailabilityReport {
     /**
      * Computes the report.
      *
-     * @param events the events, oldest first; must include every event since {@code fromMillis} that
+     * @param events the events, oldest first; must include every event since the period's start that
      *     {@link #stripEvidence} retains
      * @param group the only group to report on; null for all
      * @param site counts only the time while the primary was in this site; null for all sites
-     * @param fromMillis the period's start, wall clock in ms
-     * @param toMillis the period's end, wall clock in ms
+     * @param period the period, which may have ended before the last event
      */
     static ReportView of(
             List<AuditEvent> events,
@@ -96,9 +107,9 @@ final class AvailabilityReport {
             MasterInfo masterInfo,
             @Nullable String group,
             @Nullable String site,
-            long fromMillis,
-            long toMillis) {
-        AvailabilityReport report = new AvailabilityReport(site, Math.min(fromMillis, toMillis), toMillis);
+            Views.ReportPeriod period) {
+        AvailabilityReport report = new AvailabilityReport(
+                site, Math.min(period.fromMillis(), period.toMillis()), period.toMillis(), period.nowMillis());
         for (Group each : state.groups().values()) {
             if (group == null || group.equals(each.name())) {
                 report.addGroup(
@@ -108,7 +119,7 @@ final class AvailabilityReport {
                                 .toList());
             }
         }
-        return report.build(masterInfo);
+        return report.build(masterInfo, period.targetPercent());
     }
 
     private void addGroup(Group group, List<AuditEvent> events) {
@@ -121,7 +132,7 @@ final class AvailabilityReport {
         for (AuditEvent event : events) {
             // A later entry of the same switch repeats the durations, so key them by epoch.
             event.details().forEach((name, value) -> {
-                if (name.endsWith(MICROS_SUFFIX)) {
+                if (name.endsWith(MICROS_SUFFIX) && event.timestampMillis() <= toMillis) {
                     phasesByEpoch
                             .computeIfAbsent(event.epoch(), k -> new TreeMap<>())
                             .put(
@@ -153,7 +164,7 @@ final class AvailabilityReport {
                     }
                     if (!candidate.isEmpty() && !candidate.equals(primary)) {
                         totalsFor(group, primary).observedMillis +=
-                                Math.max(0, atMillis - Math.max(sinceMillis, fromMillis));
+                                Math.max(0, Math.min(atMillis, toMillis) - Math.max(sinceMillis, fromMillis));
                         sinceMillis = atMillis;
                         primary = candidate;
                     }
@@ -178,7 +189,7 @@ final class AvailabilityReport {
         WriteOutage unfinished =
                 ongoing != null ? ongoing : group.pendingHooks().outage();
         if (unfinished != null) {
-            addOutage(group, startEvent, group.epoch(), unfinished, primary, "", toMillis, false);
+            addOutage(group, startEvent, group.epoch(), unfinished, primary, "", nowMillis, false);
         }
         totalsFor(group, primary).observedMillis += Math.max(0, toMillis - Math.max(sinceMillis, fromMillis));
     }
@@ -208,10 +219,11 @@ final class AvailabilityReport {
             String newPrimary,
             long endMillis,
             boolean finished) {
-        if (endMillis < fromMillis) {
+        long afterPeriodMillis = Math.max(0, endMillis - toMillis);
+        long millis = Math.min(outage.totalMillis(endMillis), endMillis - fromMillis) - afterPeriodMillis;
+        if (endMillis < fromMillis || (afterPeriodMillis > 0 && millis <= 0)) {
             return;
         }
-        long millis = Math.min(outage.totalMillis(endMillis), endMillis - fromMillis);
         Totals totals = totalsFor(group, primary);
         totals.downMillis += millis;
         totals.longestMillis = Math.max(totals.longestMillis, millis);
@@ -227,6 +239,7 @@ final class AvailabilityReport {
                     startEvent == null ? lastEpoch : startEvent.epoch(),
                     siteOf(group, primary),
                     outage.switchover(),
+                    outage.drill(),
                     startEvent == null ? "" : primary,
                     newPrimary,
                     SwitchHistory.outageView(outage, endMillis, null),
@@ -247,7 +260,7 @@ final class AvailabilityReport {
         return found == null ? "" : found.site();
     }
 
-    private ReportView build(MasterInfo masterInfo) {
+    private ReportView build(MasterInfo masterInfo, double targetPercent) {
         List<ReportView.Row> groups = new ArrayList<>();
         TreeMap<String, Totals> sites = new TreeMap<>();
         totalsByGroup.forEach((group, bySite) -> {
@@ -259,7 +272,7 @@ final class AvailabilityReport {
                 }
             });
             if (groupTotals.observedMillis > 0) {
-                groups.add(groupTotals.toLine(group));
+                groups.add(groupTotals.toLine(group, targetPercent));
             }
         });
         outages.sort(Comparator.comparingLong(
@@ -278,11 +291,14 @@ final class AvailabilityReport {
                 masterInfo.name(),
                 fromMillis,
                 toMillis,
+                targetPercent,
                 groups,
                 sites.entrySet().stream()
-                        .map(entry -> entry.getValue().toLine(entry.getKey()))
+                        .map(entry -> entry.getValue().toLine(entry.getKey(), targetPercent))
                         .toList(),
                 outages.subList(0, Math.min(MAX_OUTAGES, outages.size())),
-                phaseStats);
+                phaseStats,
+                List.of(),
+                List.of());
     }
 }

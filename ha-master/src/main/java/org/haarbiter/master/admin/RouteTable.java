@@ -160,7 +160,7 @@ final class RouteTable {
             view(
                     "/v1/report",
                     ReportView.class,
-                    "Returns the write availability of groups and sites.",
+                    "Returns the write availability of groups and sites, the open problems and a capacity forecast.",
                     (backend, call) ->
                             backend.report(call.text(GROUP), call.text(SITE), call.number(SINCE), call.flag(LOCAL)),
                     GROUP,
@@ -217,7 +217,7 @@ final class RouteTable {
                     Access.PER_COMMAND,
                     AdminCommand.class,
                     CommandResult.class,
-                    "Validates a command without executing it. Commands on masters and `repair-dns` have no dry run.",
+                    "Validates a command without executing it. Commands on masters, `repair-dns` and `send-report` have no dry run.",
                     AdminHandlers::validate),
             Route.get(
                     "/v1/me",

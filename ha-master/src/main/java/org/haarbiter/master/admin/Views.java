@@ -3,6 +3,7 @@ package org.haarbiter.master.admin;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
@@ -49,6 +50,8 @@ import org.jspecify.annotations.Nullable;
  * from the master's monotonic clock, which also timestamps heartbeats.
  */
 public final class Views {
+    private static final int MAX_REPORTED_PROBLEMS = 1_000;
+
     private Views() {}
 
     /** Builds the fleet status from the given group summaries. */
@@ -206,8 +209,7 @@ public final class Views {
             MasterInfo masterInfo,
             @Nullable String group,
             @Nullable String site,
-            long fromMillis,
-            long timestampMillis)
+            ReportPeriod period)
             throws AdminException {
         if (group != null && state.group(group) == null) {
             throw groupNotFound(group, state.groups().keySet());
@@ -217,7 +219,40 @@ public final class Views {
         if (site != null && !sites.contains(site)) {
             throw AdminException.notFound("no site '" + site + "' (known: " + String.join(", ", sites) + ")");
         }
-        return AvailabilityReport.of(history, state, masterInfo, group, site, fromMillis, timestampMillis);
+        return AvailabilityReport.of(history, state, masterInfo, group, site, period);
+    }
+
+    /**
+     * The period of a report, by the wall clock in ms, and its availability target.
+     *
+     * @param nowMillis the time of the state, at least {@code toMillis}
+     */
+    public record ReportPeriod(long fromMillis, long toMillis, long nowMillis, double targetPercent) {}
+
+    /**
+     * Adds the open problems and the capacity of the report's groups.
+     *
+     * @param wholeFleet true to include the problems of the masters, and of groups that the report does not list
+     */
+    public static ReportView withCurrentState(
+            ReportView report, StatusView status, List<ReportView.Capacity> capacity, boolean wholeFleet) {
+        TreeSet<String> listed = new TreeSet<>();
+        report.groups().forEach(row -> listed.add(row.name()));
+        List<ReportView.OpenProblem> problems = new ArrayList<>();
+        if (wholeFleet) {
+            status.problems().forEach(problem -> problems.add(new ReportView.OpenProblem("", problem)));
+        }
+        for (GroupSummary group : status.groups()) {
+            if (wholeFleet || listed.contains(group.name())) {
+                group.problems().forEach(problem -> problems.add(new ReportView.OpenProblem(group.name(), problem)));
+            }
+        }
+        problems.sort(Comparator.comparing(ReportView.OpenProblem::problem, Problem.WORST_FIRST));
+        return report.withCurrentState(
+                problems.subList(0, Math.min(MAX_REPORTED_PROBLEMS, problems.size())),
+                capacity.stream()
+                        .filter(row -> wholeFleet || listed.contains(row.group()))
+                        .toList());
     }
 
     /** The masters. */

@@ -39,6 +39,7 @@ import org.haarbiter.common.api.TransitionView;
 import org.haarbiter.common.api.WhyView;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
+import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
@@ -53,6 +54,7 @@ import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.InvalidCommandException;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
@@ -60,6 +62,7 @@ import org.haarbiter.master.dns.DnsPublisher;
 import org.haarbiter.master.loop.MasterLoop;
 import org.haarbiter.master.pki.JoinServer;
 import org.haarbiter.master.raft.NotLeaderException;
+import org.haarbiter.master.report.CapacityTracker;
 import org.jspecify.annotations.Nullable;
 
 /** Implements the admin API on top of the master loop and the Raft log. */
@@ -78,6 +81,8 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     /** The maximum number of events read without their evidence, for a report. */
     private static final int MAX_STRIPPED_EVENTS = 20_000;
+
+    private static final long MAX_REPORT_PERIOD_MILLIS = TimeUnit.DAYS.toMillis(366);
 
     private final MasterNode node;
     private final MasterSettings settings;
@@ -134,6 +139,36 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 ReplicationHistory.SAMPLE_INTERVAL_SECONDS,
                 ReplicationHistory.SAMPLE_INTERVAL_SECONDS,
                 TimeUnit.SECONDS);
+        FleetStatusCache<Boolean> usageSampling =
+                new FleetStatusCache<>(node.loop(), term -> usageSampler(), viewExecutor);
+        var unusedUsageSampling = viewExecutor.scheduleWithFixedDelay(
+                usageSampling::get,
+                CapacityTracker.SAMPLE_INTERVAL_SECONDS,
+                CapacityTracker.SAMPLE_INTERVAL_SECONDS,
+                TimeUnit.SECONDS);
+    }
+
+    /** Samples the resource usage of every group's reachable members. */
+    private FleetStatusCache.Builder<Boolean> usageSampler() {
+        long timeoutNanos = TimeUnit.MILLISECONDS.toNanos(settings.timing().heartbeatTimeoutMillis());
+        return new FleetStatusCache.Builder<>() {
+            @Override
+            public void add(Arbiter arbiter, String group, long nowNanos, long timestampMillis) {
+                if (arbiter.state().group(group) != null) {
+                    List<MemberReport> reports = arbiter.reportsOf(group).values().stream()
+                            .filter(received -> nowNanos - received.arrivedNanos() < timeoutNanos)
+                            .map(ReceivedReport::report)
+                            .toList();
+                    node.capacity().sample(group, reports);
+                }
+            }
+
+            @Override
+            public Boolean build(Arbiter arbiter, long nowNanos, long timestampMillis) {
+                node.capacity().evictUnknown(arbiter.state());
+                return true;
+            }
+        };
     }
 
     /** Samples every group. As a builder it runs in short low-priority slices, which do not hold up decisions. */
@@ -390,26 +425,37 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     @Override
     public CompletableFuture<ReportView> report(
             @Nullable String group, @Nullable String site, long sinceMillis, boolean local) {
+        return report(group, site, sinceMillis, Long.MAX_VALUE, local);
+    }
+
+    /** The report of a period that ends at {@code untilMillis}, or now if that is earlier. */
+    CompletableFuture<ReportView> report(
+            @Nullable String group, @Nullable String site, long sinceMillis, long untilMillis, boolean local) {
         return runQuery(
                         local,
                         (arbiter, masterInfo, now, timestampMillis) ->
                                 new QueryContext(arbiter.state(), masterInfo, timestampMillis))
-                .thenApplyAsync(
-                        context -> callUnchecked(() -> {
+                .thenCombineAsync(
+                        status(local),
+                        (context, status) -> callUnchecked(() -> {
                             AuditHistory.Range range = node.history()
                                     .readSince(
                                             sinceMillis,
                                             context.state(),
                                             event -> matchesGroup(event, group) ? Views.stripEvidence(event) : null,
                                             MAX_STRIPPED_EVENTS);
-                            return Views.report(
-                                    range.events(),
-                                    context.state(),
-                                    context.masterInfo(),
-                                    group,
-                                    site,
+                            long nowMillis = context.timestampMillis();
+                            Views.ReportPeriod period = new Views.ReportPeriod(
                                     range.fromMillis(),
-                                    context.timestampMillis());
+                                    Math.min(untilMillis, nowMillis),
+                                    nowMillis,
+                                    settings.reports().targetPercent());
+                            return Views.withCurrentState(
+                                    Views.report(
+                                            range.events(), context.state(), context.masterInfo(), group, site, period),
+                                    status,
+                                    node.capacity().forecasts(context.state().reports(), nowMillis),
+                                    group == null && site == null);
                         }),
                         auditReader);
     }
@@ -571,7 +617,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<CommandResult> validate(AdminCommand command) {
-        if (command instanceof AdminCommand.MasterScoped || command instanceof AdminCommand.RepairDns) {
+        if (bypassesCore(command)) {
             return CompletableFuture.failedFuture(new AdminException(
                     AdminException.Kind.BAD_REQUEST,
                     AdminCommandBinder.action(command)
@@ -587,7 +633,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     @Override
     public CompletableFuture<CommandResult> execute(AdminCommand command) {
-        if (command instanceof AdminCommand.MasterScoped || command instanceof AdminCommand.RepairDns) {
+        if (bypassesCore(command)) {
             return isLeader()
                     ? executeLocally(command)
                     : CompletableFuture.failedFuture(notLeader(node.log().leader()));
@@ -596,12 +642,34 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                 command, () -> node.loop().submitCommand(command).thenApply(validated -> toResult(command, validated)));
     }
 
+    private static boolean bypassesCore(AdminCommand command) {
+        return command instanceof AdminCommand.MasterScoped
+                || command instanceof AdminCommand.RepairDns
+                || command instanceof AdminCommand.SendReport;
+    }
+
+    private CompletableFuture<CommandResult> sendReport(AdminCommand.SendReport command) {
+        if (command.periodMillis() < 1_000 || command.periodMillis() > MAX_REPORT_PERIOD_MILLIS) {
+            return CompletableFuture.failedFuture(new AdminException(
+                    AdminException.Kind.BAD_REQUEST,
+                    "the report's period is " + command.periodMillis() + " ms (must be 1 s to 366 days)"));
+        }
+        CompletableFuture<CommandResult> future = new CompletableFuture<>();
+        node.reports()
+                .sendNow(command, System.currentTimeMillis())
+                .whenComplete((result, failure) -> complete(future, result, failure));
+        return future;
+    }
+
     /**
-     * Executes a command that bypasses the decision thread: a DNS repair, or a Raft membership or leadership change.
+     * Executes a command that bypasses the decision thread: a DNS repair, a report, or a Raft membership or leadership change.
      */
     private CompletableFuture<CommandResult> executeLocally(AdminCommand command) {
         if (command instanceof AdminCommand.RepairDns repair) {
             return repairDns(repair);
+        }
+        if (command instanceof AdminCommand.SendReport send) {
+            return sendReport(send);
         }
         HostPort master;
         try {

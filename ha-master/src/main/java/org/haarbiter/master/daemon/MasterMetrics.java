@@ -53,6 +53,7 @@ final class MasterMetrics {
     private final Gauge candidates;
     private final Gauge auditFailing;
     private final Gauge lastBackupTime;
+    private final Counter reportDeliveries;
     private final Gauge unreachableMembers;
     private final Gauge massFailureSuspected;
     private final Gauge queuedSwitches;
@@ -101,6 +102,11 @@ final class MasterMetrics {
         lastBackupTime = Gauge.build(
                         "ha_backup_timestamp_seconds",
                         "Unix time of this master's newest scheduled backup; 0 if there is none, and in the first minute")
+                .register(registry);
+        reportDeliveries = Counter.build(
+                        "ha_report_deliveries_total",
+                        "attempts of this master to deliver a scheduled report; channel is mail or webhook, result is delivered or failed")
+                .labelNames("channel", "result")
                 .register(registry);
         dnsPending = Gauge.build(
                         "ha_dns_pending",
@@ -192,6 +198,11 @@ final class MasterMetrics {
             massFailureSuspected.set(0);
             queuedSwitches.set(0);
         }
+    }
+
+    /** Counts an attempt to deliver a scheduled report. Any thread. */
+    void recordReportAttempt(String channel, boolean delivered) {
+        reportDeliveries.labels(channel, delivered ? "delivered" : "failed").inc();
     }
 
     /** Sets the time of the newest scheduled backup. Any thread. */

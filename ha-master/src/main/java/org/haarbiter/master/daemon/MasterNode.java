@@ -25,6 +25,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.MastersView;
+import org.haarbiter.common.api.ReportView;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
@@ -77,6 +78,8 @@ import org.haarbiter.master.raft.PeerProblemPoller;
 import org.haarbiter.master.raft.PeerTls;
 import org.haarbiter.master.raft.RaftSettings;
 import org.haarbiter.master.raft.RaftStartException;
+import org.haarbiter.master.report.CapacityTracker;
+import org.haarbiter.master.report.ReportScheduler;
 import org.haarbiter.master.sentinel.SentinelGroups;
 import org.haarbiter.master.sentinel.SentinelServer;
 import org.haarbiter.master.sentinel.SentinelSettings;
@@ -119,6 +122,8 @@ public final class MasterNode implements AutoCloseable {
     private final RaftMembershipService membership;
     private final PeerGateway peers;
     private final BackupScheduler backups;
+    private final CapacityTracker capacity = new CapacityTracker();
+    private final ReportScheduler reports;
 
     /** Encodes backups, one at a time: that takes up to a second and much memory. */
     private final ExecutorService backupEncoder =
@@ -139,7 +144,7 @@ public final class MasterNode implements AutoCloseable {
     private final @Nullable SentinelServer sentinel;
     private final @Nullable SentinelGroups sentinelGroups;
     private volatile @Nullable AdminServer admin;
-    private @Nullable LoopBackend backend;
+    private volatile @Nullable LoopBackend backend;
 
     /** When this master became leader, by the wall clock; 0 if it is not the leader. */
     private volatile long leaderSinceMillis;
@@ -211,6 +216,7 @@ public final class MasterNode implements AutoCloseable {
         this.peers = new PeerGateway(this::settings, log, membership);
         this.backups = new BackupScheduler(
                 settings.storage().backups(), () -> backup(false), metrics::setLastBackupTime, Ticker.SYSTEM);
+        this.reports = new ReportScheduler(settings.reports(), capacity, new ReportContext());
         this.dns = new DnsManager(settings, dnsProvider, loop, log, metrics, registry);
         this.endpointVotes = new EndpointVoteCollector(
                 settings.quorum(),
@@ -296,6 +302,7 @@ public final class MasterNode implements AutoCloseable {
         HostPort address = settings.self().admin();
         LoopBackend loopBackend = new LoopBackend(this, settings, membership);
         backend = loopBackend;
+        reports.start();
         registry.register(new ProblemMetrics(loopBackend::leaderStatus, this::problems));
         AdminServer adminServer = new AdminServer(
                 new InetSocketAddress(address.host(), address.port()),
@@ -494,6 +501,14 @@ public final class MasterNode implements AutoCloseable {
         return log;
     }
 
+    CapacityTracker capacity() {
+        return capacity;
+    }
+
+    ReportScheduler reports() {
+        return reports;
+    }
+
     DnsManager dns() {
         return dns;
     }
@@ -516,6 +531,7 @@ public final class MasterNode implements AutoCloseable {
                         backups.problem())
                 .filter(Objects::nonNull)
                 .forEach(problems::add);
+        problems.addAll(reports.problems());
         CertificateReloader reloader = certReloader;
         if (reloader != null) {
             problems.addAll(reloader.problems());
@@ -573,6 +589,41 @@ public final class MasterNode implements AutoCloseable {
         problems.addAll(dns.problems(group));
         problems.addAll(memberNames.problems(loop.group(group)));
         return problems;
+    }
+
+    private final class ReportContext implements ReportScheduler.Context {
+        @Override
+        public boolean isLeader() {
+            return leaderSinceMillis != 0;
+        }
+
+        @Override
+        public ClusterState state() {
+            return loop.state();
+        }
+
+        @Override
+        public CompletableFuture<Void> catchUp() {
+            // The query is queued behind the entries that the loop has yet to apply.
+            return log.catchUp()
+                    .thenCompose(done -> loop.query(Arbiter::isLeader))
+                    .thenAccept(leading -> {});
+        }
+
+        @Override
+        public CompletableFuture<ReportView> report(long fromMillis, long toMillis) {
+            return Objects.requireNonNull(backend).report(null, null, fromMillis, toMillis, false);
+        }
+
+        @Override
+        public CompletableFuture<Long> commit(LongFunction<LogEntry> entry) {
+            return loop.commit(entry);
+        }
+
+        @Override
+        public void onAttempt(String channel, boolean delivered) {
+            metrics.recordReportAttempt(channel, delivered);
+        }
     }
 
     private final class HookListener implements HookRunner.Listener {
@@ -688,6 +739,7 @@ public final class MasterNode implements AutoCloseable {
         }
         Stream.ofNullable(caMaintenance).forEach(CaMaintenance::close);
         Stream.ofNullable(joinServer).forEach(JoinServer::close);
+        reports.close();
         backups.close();
         backupEncoder.shutdownNow();
         admission.close();

@@ -50,6 +50,7 @@ import org.haarbiter.master.core.state.QuorumTopology;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.JraftNode;
+import org.haarbiter.master.report.ReportSettings;
 import org.haarbiter.master.sentinel.SentinelSettings;
 import org.jspecify.annotations.Nullable;
 
@@ -66,6 +67,7 @@ import org.jspecify.annotations.Nullable;
  * @param dns the DNS settings; null if the arbiter manages no DNS records
  * @param security the authentication and authorization settings
  * @param hooks the executables that are run before and after switches; null for none
+ * @param reports the availability target and the scheduled reports
  * @param console the console's address and links
  * @param log the log level and format
  */
@@ -80,6 +82,7 @@ public record MasterSettings(
         @Nullable Dns dns,
         Security security,
         @Nullable HookSettings hooks,
+        ReportSettings reports,
         ConsoleSettings console,
         LogSettings log) {
 
@@ -265,7 +268,7 @@ public record MasterSettings(
         all.put(name, self());
         boolean waits = join || (roster.version() > 0 && !roster.masters().containsKey(name));
         return new MasterSettings(
-                clusterId, name, all, waits, storage, timing, decisions, dns, security, hooks, console, log);
+                clusterId, name, all, waits, storage, timing, decisions, dns, security, hooks, reports, console, log);
     }
 
     static MasterSettings from(SettingsSection root) {
@@ -342,6 +345,7 @@ public record MasterSettings(
                         TlsSettings.readForArbiter(tls, root.name("cluster-id")),
                         access(access, tls.isPresent(), masters.get(name))),
                 hooks(root.section("hooks")),
+                ReportSettings.read(root.section("reports")),
                 ConsoleSettings.read(root.section("console")),
                 LogSettings.read(root.section("log")));
     }

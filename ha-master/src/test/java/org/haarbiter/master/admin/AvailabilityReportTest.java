@@ -88,7 +88,12 @@ class AvailabilityReportTest {
 
     private ReportView report(String site) {
         return AvailabilityReport.of(
-                events, stateWithGroup(), MASTER_INFO, null, site.isEmpty() ? null : site, 0, 100_000);
+                events,
+                stateWithGroup(),
+                MASTER_INFO,
+                null,
+                site.isEmpty() ? null : site,
+                new Views.ReportPeriod(0, 100_000, 100_000, 99));
     }
 
     @Test
@@ -106,14 +111,14 @@ class AvailabilityReportTest {
             assertThat(outage.ended()).isTrue();
         });
         assertThat(report.groups())
-                .containsExactly(new ReportView.Row("orders", 0.99, 100_000, 1_000, 1, 0, 1_000, false));
+                .containsExactly(new ReportView.Row("orders", 0.99, 100_000, 1_000, 1_000, true, 1, 0, 1_000, false));
         assertThat(report.sites())
                 .extracting(ReportView.Row::name, ReportView.Row::observedMillis, ReportView.Row::downMillis)
                 .containsExactly(tuple("north", 20_900L, 1_000L), tuple("south", 79_100L, 0L));
         assertThat(report.phases()).contains(new ReportView.Phase("promoted", 1, 600, 600));
         assertThat(report("south").outages()).isEmpty();
         assertThat(report("south").groups())
-                .containsExactly(new ReportView.Row("orders", 1, 79_100, 0, 0, 0, 0, false));
+                .containsExactly(new ReportView.Row("orders", 1, 79_100, 0, 791, true, 0, 0, 0, false));
     }
 
     @Test
@@ -176,11 +181,44 @@ class AvailabilityReportTest {
                         10_000)
                 .applyTo(stateWithGroup(), 2);
 
-        ReportView report = AvailabilityReport.of(List.of(), stuck, MASTER_INFO, null, null, 50_000, 100_000);
+        ReportView report = AvailabilityReport.of(
+                List.of(), stuck, MASTER_INFO, null, null, new Views.ReportPeriod(50_000, 100_000, 100_000, 99));
         assertThat(report.groups().get(0).availability()).isZero();
         assertThat(report.outages())
                 .extracting(entry -> entry.outage().totalMillis(), ReportView.Outage::epoch, ReportView.Outage::ended)
                 .containsExactly(tuple(90_000L, 2L, false));
+    }
+
+    @Test
+    void outageIsSplitBetweenPastPeriodsAndComparedWithTheirBudgets() {
+        addSwitchStart(20_000, 2, "db-1", failure(100, false, 20_000));
+        addEvent(20_300, 2, "candidate-selected", "candidate", "db-2");
+        addEvent(20_900, 2, "switch-completed", "promoted_micros", "600000");
+
+        ReportView earlier = pastReport(0, 10_000);
+        assertThat(earlier.outages()).isEmpty();
+        assertThat(earlier.phases()).isEmpty();
+        assertThat(List.of(earlier, pastReport(0, 20_100), pastReport(20_100, 40_100)))
+                .map(report -> report.groups().get(0))
+                .extracting(
+                        ReportView.Row::observedMillis,
+                        ReportView.Row::downMillis,
+                        ReportView.Row::budgetMillis,
+                        ReportView.Row::targetMet)
+                .containsExactly(
+                        tuple(10_000L, 0L, 100L, true),
+                        tuple(20_100L, 200L, 201L, true),
+                        tuple(20_000L, 800L, 200L, false));
+    }
+
+    private ReportView pastReport(long fromMillis, long toMillis) {
+        return AvailabilityReport.of(
+                events,
+                stateWithGroup(),
+                MASTER_INFO,
+                null,
+                null,
+                new Views.ReportPeriod(fromMillis, toMillis, 100_000, 99));
     }
 
     @Test

@@ -17,6 +17,7 @@ import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Enrollments;
+import org.haarbiter.master.core.state.ReportState;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -44,6 +45,7 @@ class AuditHistoryTest {
                 null,
                 new TreeMap<>(),
                 new TreeMap<>(),
+                ReportState.EMPTY,
                 new TreeMap<>(),
                 new TreeMap<>(),
                 new TreeMap<>(),

@@ -44,6 +44,8 @@ import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
+import org.haarbiter.master.core.state.ReportEntries;
+import org.haarbiter.master.core.state.ReportState;
 import org.haarbiter.master.core.state.ServingMembers;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.haarbiter.master.core.state.StaticRecords;
@@ -218,6 +220,9 @@ class StateCodecTest {
                         6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),
                 new FleetEntries.Resumed("g", "me", "done", 8),
+                new ReportEntries.ReportDelivered("daily", "mail", 20_000, 8),
+                new ReportEntries.ReportRequested("me", "test", 8),
+                new ReportEntries.UsageRecorded(new TreeMap<>(Map.of("g", new ReportState.Peaks(1, 2, -1))), 8),
                 new FleetEntries.DowntimeStarted("g", "c", "me", "another disk", 8, 60_000),
                 new FleetEntries.DowntimeEnded("g", "c", "me", "done", 8),
                 new FleetEntries.SitePaused("north", "me", "work", 8, 60_000),

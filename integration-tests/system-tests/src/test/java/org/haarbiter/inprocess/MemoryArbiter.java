@@ -45,6 +45,7 @@ import org.haarbiter.master.daemon.MasterNode;
 import org.haarbiter.master.daemon.MasterSettings;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.RaftStartException;
+import org.haarbiter.master.report.ReportSettings;
 import org.haarbiter.testkit.Polling;
 import org.jspecify.annotations.Nullable;
 
@@ -151,6 +152,7 @@ final class MemoryArbiter implements AutoCloseable {
                         tls(name, "ip:127.78.0.1,uri:ha-arbiter://memory/master/" + name),
                         access),
                 hooks,
+                ReportSettings.DEFAULTS,
                 console,
                 LogSettings.DEFAULTS);
         CollectorRegistry registry = new CollectorRegistry();

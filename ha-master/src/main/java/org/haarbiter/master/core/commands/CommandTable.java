@@ -17,7 +17,7 @@ import org.haarbiter.master.core.state.Group;
 
 /**
  * Maps each command to the function that validates it. A validator returns a log entry or a rejection, and changes nothing. Changes of
- * the masters and {@link AdminCommand.RepairDns} are not decided by the core, and have no row. Stateless.
+ * the masters, {@link AdminCommand.RepairDns} and {@link AdminCommand.SendReport} are not decided by the core, and have no row. Stateless.
  */
 public final class CommandTable {
     /** The first row that matches a command handles it. */

@@ -20,6 +20,7 @@ import org.pcollections.TreePMap;
  * @param fleetPause the pause of every group; null if there is none
  * @param sites the sites that operators have paused or evacuated, by name
  * @param records the static records that operators have added to the zone, by {@link StaticRecords#key}
+ * @param reports the delivered reports and the usage history
  * @param endpoints the endpoint groups, by name; no database group, traffic class or static record has the same name
  * @param removedEndpoints the removed endpoint groups that may still have DNS records, by name, each with the log index
  *     of its removal
@@ -36,6 +37,7 @@ public record ClusterState(
         @Nullable Pause fleetPause,
         SortedMap<String, SiteState> sites,
         SortedMap<String, StaticRecords> records,
+        ReportState reports,
         SortedMap<String, EndpointGroup> endpoints,
         SortedMap<String, Long> removedEndpoints,
         SortedMap<String, GroupTombstone> tombstones,
@@ -68,6 +70,7 @@ public record ClusterState(
                 null,
                 new TreeMap<>(),
                 new TreeMap<>(),
+                ReportState.EMPTY,
                 new TreeMap<>(),
                 new TreeMap<>(),
                 new TreeMap<>(),
@@ -144,6 +147,7 @@ public record ClusterState(
                 fleetPause,
                 Evacuation.trackMove(sites, before, group),
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -175,6 +179,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -197,10 +202,28 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 changed,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
                 nextDnsIndex(event),
+                eventsWith(event),
+                enrollments,
+                transitions);
+    }
+
+    ClusterState withReports(ReportState changed, AuditEvent event) {
+        return new ClusterState(
+                groups,
+                registered,
+                fleetPause,
+                sites,
+                records,
+                changed,
+                endpoints,
+                removedEndpoints,
+                tombstones,
+                dnsIndex,
                 eventsWith(event),
                 enrollments,
                 transitions);
@@ -253,6 +276,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 changed,
                 removed,
                 tombstones,
@@ -340,6 +364,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -390,6 +415,7 @@ public record ClusterState(
                 fleetPause,
                 newSites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 newTombstones,
@@ -416,6 +442,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -437,6 +464,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -453,6 +481,7 @@ public record ClusterState(
                 pause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -480,6 +509,7 @@ public record ClusterState(
                 fleetPause,
                 changed,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -496,6 +526,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
@@ -513,6 +544,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,

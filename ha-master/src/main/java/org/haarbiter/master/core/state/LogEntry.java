@@ -36,6 +36,7 @@ public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
                     DnsEntries.AtAnyEpoch,
                     EnrollmentEntries.AtAnyEpoch,
                     FleetEntries.AtAnyEpoch,
+                    ReportEntries.AtAnyEpoch,
                     TransitionEntries.AtAnyEpoch {
         @Override
         default String group() {

@@ -29,7 +29,7 @@ class CommandTableTest {
 
     /** Covers every command type, so that a new one without a handler fails here. */
     @Test
-    void handlesEveryCommandExceptMasterAndDnsRepairCommands() throws Exception {
+    void handlesEveryCommandThatTheCoreDecides() throws Exception {
         ObjectMapper json = new ObjectMapper();
         for (Map.Entry<String, Class<? extends AdminCommand>> entry :
                 AdminCommandBinder.typesByAction().entrySet()) {
@@ -55,7 +55,9 @@ class CommandTableTest {
             }
             AdminCommand command = AdminCommandBinder.read(request);
             assertThat(command).isInstanceOf(entry.getValue());
-            if (!(command instanceof AdminCommand.MasterScoped) && !(command instanceof AdminCommand.RepairDns)) {
+            if (!(command instanceof AdminCommand.MasterScoped)
+                    && !(command instanceof AdminCommand.RepairDns)
+                    && !(command instanceof AdminCommand.SendReport)) {
                 assertThatCode(() -> CommandTable.checkArguments(command))
                         .as(entry.getKey())
                         .doesNotThrowAnyException();

@@ -1,6 +1,7 @@
-package org.haarbiter.cli.output;
+package org.haarbiter.common.report;
 
 import java.util.List;
+import java.util.Locale;
 import org.haarbiter.common.api.OutageView;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +31,20 @@ public final class OutageFormat {
 
     /** A duration, marked if it is a lower bound; a dash for null. */
     public static String duration(@Nullable Long millis, boolean lowerBound) {
-        return millis == null ? "-" : (lowerBound ? "at least " : "") + TablePrinter.duration(millis);
+        return millis == null ? "-" : (lowerBound ? "at least " : "") + duration(millis);
+    }
+
+    /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it is unknown. */
+    public static String duration(@Nullable Long millis) {
+        if (millis == null || millis < 0) {
+            return "-";
+        }
+        if (millis < 1_000) {
+            return millis + " ms";
+        }
+        if (millis < 120_000) {
+            return String.format(Locale.ROOT, "%.1f s", millis / 1_000.0);
+        }
+        return millis < 7_200_000 ? millis / 60_000 + " min" : millis / 3_600_000 + " h";
     }
 }
