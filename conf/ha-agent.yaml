@@ -8,6 +8,7 @@ site: north                         # the data centre
 address: "10.0.1.21:3306"           # where clients and replicas reach the server
 agent-address: "10.0.1.21:7401"     # where the agents of the group's other members reach this one
 # client-eviction-millis: 40000     # a former primary disconnects its clients for this long; longer than any client caches a name
+# virtual-ips: ["10.0.1.100"]       # held by the primary's host; docs/how-to/virtual-ip.md
 # electable: true                   # false: never promoted automatically
 
 masters: ["10.0.1.11:7201", "10.0.2.11:7201", "10.0.3.11:7201"]   # every master's 'agents' address

@@ -12,6 +12,7 @@
     <package.tool>archive-classes.sh</package.tool>
     <package.samples>m*.c*f</package.samples>
     <package.more-samples>haproxy.cfg</package.more-samples>
+    <package.keepalived-samples>keepalived-*.conf</package.keepalived-samples>
   </properties>
 
   <dependencies>

@@ -29,7 +29,7 @@
     </fileSet>
     <fileSet>
       <directory>${maven.multiModuleProjectDirectory}/conf</directory><outputDirectory>samples</outputDirectory>
-      <includes><include>ha-${package.component}*.yaml</include><include>${package.samples}</include><include>${package.more-samples}</include></includes>
+      <includes><include>ha-${package.component}*.yaml</include><include>ha-${package.component}*.conf</include><include>${package.samples}</include><include>${package.more-samples}</include><include>${package.keepalived-samples}</include></includes>
       <fileMode>0644</fileMode><directoryMode>0755</directoryMode>
     </fileSet>
     <fileSet>

@@ -122,6 +122,15 @@ function heading({name, state, members, problems, pause}) {
 const guarantees = all => all?.length ? html`<h2>Guarantees</h2>${table('Guarantees', ['Failure', 'Survived', '~What is lost', '~Details'], all.map(({failure, survived, warning, loss, detail}) =>
   [failure, warning ? html`<b class="state degraded">▲ ${survived ? 'yes' : 'no'} <span class="visually-hidden">(warning)</span></b>` : survived ? 'yes' : 'no', loss, html`<span class="muted">${detail}</span>`]))}` : nothing;
 
+/** @param {any[]} all the members */
+function virtualIps(all) {
+  const addresses = [...new Set(all.flatMap(member => member.virtualIps.addresses))];
+  const holders = address => all.filter(member => member.virtualIps.held && member.virtualIps.addresses.includes(address)).map(member => member.name);
+  return addresses.length
+    ? html`<h2>Virtual IP</h2>${table('Virtual IP', ['Address', 'Held by'], addresses.map(address => [address, holders(address).join(', ') || 'no known holder']))}`
+    : nothing;
+}
+
 /** @param {{data: any, error: string | null}} history */
 const charts = history => history.data
   ? html`<div class="columns">${chart('Replication lag', history.data, 'lagMillis')}${chart('Commit wait', history.data, 'commitWaitMillis')}</div>`
@@ -151,7 +160,7 @@ export function group(name) {
     <div class="columns">
       <section>${switches(name, log)}
         <p class="muted">${lastSwitch ? `The last successful switch was ${ago(lastSwitch.timestampMillis, nowMillis)}: ${outageText(lastSwitch.outage)}.` : 'No successful switch within the last year.'}</p></section>
-      <section><h2>DNS names</h2>${groupRecords(view.dns)}${view.settings ? settings(view) : nothing}</section></div>
+      <section><h2>DNS names</h2>${groupRecords(view.dns)}${virtualIps(view.members)}${view.settings ? settings(view) : nothing}</section></div>
     <details><summary>Current rule results</summary><p>${why?.summary}</p>
       ${table('Rules', ['Rule', 'Result', '~Reason'], why?.rules.map(rule => [html`<span title=${rule.description}>${rule.rule}</span>`, rule.outcome, rule.message]) ?? [], true)}</details>`;
 }

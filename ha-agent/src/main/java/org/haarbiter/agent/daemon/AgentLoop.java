@@ -38,6 +38,7 @@ import org.haarbiter.common.model.PeerLeaseResponse;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
@@ -87,6 +88,7 @@ public final class AgentLoop implements AutoCloseable {
     private volatile @Nullable String rebuildProgress;
     private final EventExecutor eventLoop;
     private final WatchdogReporter watchdog;
+    private final @Nullable VirtualIpHolder virtualIps;
     private volatile boolean probed;
     private volatile boolean closed;
     private volatile @Nullable Failure lastFailure;
@@ -152,8 +154,9 @@ public final class AgentLoop implements AutoCloseable {
      *     bounded: one probe, one command and one fence at a time, plus each server process exit
      * @param watchdog notified after each loop iteration unless a fence is stuck, in which case another process should
      *     fence
+     * @param virtualIps started and stopped with the loop; null for none
      */
-    public AgentLoop(
+    AgentLoop(
             AgentCore core,
             Engine engine,
             Timing timing,
@@ -164,7 +167,8 @@ public final class AgentLoop implements AutoCloseable {
             UnaryOperator<MemberReport> reportEnricher,
             Path exportDirectory,
             EventExecutor eventLoop,
-            WatchdogReporter watchdog) {
+            WatchdogReporter watchdog,
+            @Nullable VirtualIpHolder virtualIps) {
         this.core = core;
         this.engine = engine;
         this.timing = timing;
@@ -175,6 +179,7 @@ public final class AgentLoop implements AutoCloseable {
         this.reportEnricher = reportEnricher;
         this.eventLoop = eventLoop;
         this.watchdog = watchdog;
+        this.virtualIps = virtualIps;
         this.probeExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-probe"));
         this.commandExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-command"));
         this.fenceExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-fence"));
@@ -185,6 +190,9 @@ public final class AgentLoop implements AutoCloseable {
             post(() -> core.onProcessExit(instance, evidence));
             LOG.warn("server process exited: {} ({})", evidence, instance);
         });
+        if (virtualIps != null) {
+            virtualIps.start();
+        }
         post(() -> {});
     }
 
@@ -288,6 +296,9 @@ public final class AgentLoop implements AutoCloseable {
             advance();
             health = core.health();
             long now = ticker.nanos();
+            if (virtualIps != null) {
+                virtualIps.update(virtualIpInput(now));
+            }
             lastGraceNanos = core.graceNanos(now) > 0 ? now : lastGraceNanos;
             if (fenceStartNanos == 0 || now - Math.max(fenceStartNanos, lastGraceNanos) < FENCE_STUCK_NANOS) {
                 watchdog.recordProgress(now);
@@ -300,6 +311,22 @@ public final class AgentLoop implements AutoCloseable {
             LOG.error("internal error in the agent", e);
         }
         scheduleWakeup();
+    }
+
+    private VirtualIpPolicy.Input virtualIpInput(long now) {
+        Goal goal = core.goal();
+        ServerHealth server = health;
+        MemberReport report = latestReport;
+        boolean dead = server != null && server.state() == ServerState.DEAD;
+        // As with DNS, clients are sent to a candidate before it is writable, so that they connect meanwhile.
+        boolean primary =
+                goal != null && goal.role() == TargetRole.PRIMARY && core.hasLease(goal.epoch(), now) && !dead;
+        return new VirtualIpPolicy.Input(
+                isManaged(),
+                goal == null ? 0 : goal.epoch(),
+                primary ? now + core.leaseRemainingNanos(now) : Long.MIN_VALUE,
+                core.leaseEndNanos(),
+                !dead && (report == null || report.writable()));
     }
 
     private void scheduleWakeup() {
@@ -358,6 +385,9 @@ public final class AgentLoop implements AutoCloseable {
     private void sendHeartbeat(long now, boolean due) {
         Heartbeat heartbeat = core.heartbeat(now);
         MemberReport report = reportEnricher.apply(heartbeat.report());
+        if (virtualIps != null) {
+            report = virtualIps.enrich(report);
+        }
         String progress = rebuildProgress;
         if (progress != null) {
             List<Problem> problems = new ArrayList<>(report.problems());
@@ -614,7 +644,14 @@ public final class AgentLoop implements AutoCloseable {
                     closed = true;
                     // Fail the load balancers' health checks before fencing.
                     health = null;
-                    fenceExecutor.execute(() -> fenced.complete(fence == null || tryFence(fence)));
+                    fenceExecutor.execute(() -> {
+                        boolean safe = fence == null || tryFence(fence);
+                        if (virtualIps != null) {
+                            virtualIps.stop(fence != null);
+                            virtualIps.awaitStop();
+                        }
+                        fenced.complete(safe);
+                    });
                     leaseEnd.complete(core.leaseEndNanos());
                 } catch (RuntimeException e) {
                     leaseEnd.completeExceptionally(e);
@@ -652,6 +689,9 @@ public final class AgentLoop implements AutoCloseable {
         commandExecutor.shutdownNow();
         fenceExecutor.shutdownNow();
         rebuildExecutor.shutdownNow();
+        if (virtualIps != null) {
+            virtualIps.stop(false);
+        }
     }
 
     /** Waits up to the command timeout for the command that was running at {@link #close}. */

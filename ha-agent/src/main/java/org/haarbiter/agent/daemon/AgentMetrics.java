@@ -66,6 +66,13 @@ final class AgentMetrics extends Collector {
                 report.syncReplicas()));
         families.add(gauge(report, "ha_agent_accepted_epoch", "epoch of the latest accepted goal", (double)
                 report.acceptedEpoch()));
+        families.add(gaugeIfKnown(
+                report,
+                "ha_virtual_ip_held",
+                "1 if the agent holds the group's virtual IP addresses; absent without virtual-ips",
+                report.virtualIps().addresses().isEmpty()
+                        ? -1
+                        : report.virtualIps().held() ? 1 : 0));
         families.add(problems(report));
         CounterMetricFamily steps = new CounterMetricFamily(
                 "ha_agent_steps",

@@ -118,6 +118,21 @@ public final class AgentNode implements AutoCloseable {
             @Nullable TlsContext tls,
             WatchdogReporter watchdog)
             throws IOException {
+        this(identity, engine, timing, clientEvictionMillis, stateDirectory, masterAddresses, tls, watchdog, null);
+    }
+
+    /** Creates and starts an agent that also starts and stops the holder of its virtual IP addresses, if any. */
+    AgentNode(
+            MemberIdentity identity,
+            Engine engine,
+            Timing timing,
+            int clientEvictionMillis,
+            java.nio.file.Path stateDirectory,
+            List<HostPort> masterAddresses,
+            @Nullable TlsContext tls,
+            WatchdogReporter watchdog,
+            @Nullable VirtualIpHolder virtualIps)
+            throws IOException {
         this.engine = engine;
         this.connectivityChecker = new ConnectivityChecker(this::checkConnectivity, Ticker.SYSTEM);
 
@@ -216,7 +231,8 @@ public final class AgentNode implements AutoCloseable {
                 this::enrichReport,
                 stateDirectory.resolve("errant-transactions"),
                 linkLoop.executor(),
-                watchdog);
+                watchdog,
+                virtualIps);
         listener.loop = loop;
         if (renewer != null) {
             listener.rosters = roster -> onRoster(roster, masterAddresses, newLink);

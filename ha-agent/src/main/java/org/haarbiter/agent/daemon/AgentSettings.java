@@ -1,12 +1,18 @@
 package org.haarbiter.agent.daemon;
 
+import io.netty.util.NetUtil;
+import java.net.InetAddress;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.EngineContext;
 import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
@@ -25,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param timing the intervals and timeouts; the same as the masters'
  * @param clientEvictionMillis how long a former primary keeps disconnecting its clients after it has become a replica;
  *     0 for never
+ * @param virtualIps the addresses that the host holds while its server is the primary; empty for none
  * @param server the server's engine and connection settings
  * @param tls the TLS settings for connections to the masters; null for plaintext, only on loopback or a private network
  * @param log the log level and format
@@ -37,6 +44,7 @@ public record AgentSettings(
         @Nullable HostPort health,
         Timing timing,
         int clientEvictionMillis,
+        List<InetAddress> virtualIps,
         EngineSettings server,
         @Nullable TlsSettings tls,
         LogSettings log) {
@@ -44,9 +52,12 @@ public record AgentSettings(
     /** A JVM caches DNS lookups for 30 s by default. The rest covers the DNS update, secondary servers and the TTL. */
     private static final int DEFAULT_CLIENT_EVICTION_MILLIS = 40_000;
 
-    /** Copies the masters. */
+    private static final String VIRTUAL_IPS = "virtual-ips";
+
+    /** Copies the lists. */
     public AgentSettings {
         masters = List.copyOf(masters);
+        virtualIps = List.copyOf(virtualIps);
     }
 
     /**
@@ -80,6 +91,7 @@ public record AgentSettings(
         HostPort metrics = root.has("metrics") ? root.hostPort("metrics") : null;
         HostPort health = root.has("health") ? root.hostPort("health") : null;
         int clientEvictionMillis = root.intAt("client-eviction-millis", DEFAULT_CLIENT_EVICTION_MILLIS, 0, 3_600_000);
+        List<InetAddress> virtualIps = root.has(VIRTUAL_IPS) ? readVirtualIps(root, kind, identity) : List.of();
         LogSettings log = LogSettings.read(root.section("log"));
         EngineSettings server = kind.read(
                 root.section("server"),
@@ -96,8 +108,48 @@ public record AgentSettings(
                 health,
                 timing,
                 clientEvictionMillis,
+                virtualIps,
                 server,
                 tlsSettings,
                 log);
+    }
+
+    private static List<InetAddress> readVirtualIps(SettingsSection root, EngineKind kind, MemberIdentity identity) {
+        List<String> texts = root.strings(
+                VIRTUAL_IPS,
+                1,
+                VirtualIpStatus.MAX_ADDRESSES,
+                Pattern.compile("[0-9a-fA-F.:]+"),
+                "an IP address without a prefix length");
+        root.check(
+                kind == EngineKind.MYSQL || kind == EngineKind.MARIADB || kind == EngineKind.REDIS,
+                VIRTUAL_IPS,
+                texts,
+                "not supported for engine " + SettingsSection.kebab(kind));
+        List<InetAddress> own = Stream.of(identity.address(), identity.agent())
+                .map(address -> NetUtil.createInetAddressFromIpAddressString(address.host()))
+                .toList();
+        List<InetAddress> addresses = new ArrayList<>();
+        for (String text : texts) {
+            InetAddress address = NetUtil.createInetAddressFromIpAddressString(text);
+            root.check(
+                    address != null
+                            && !address.isAnyLocalAddress()
+                            && !address.isMulticastAddress()
+                            && !address.isLinkLocalAddress(),
+                    VIRTUAL_IPS,
+                    text,
+                    "must be a unicast IP address that is not link-local");
+            if (address != null) {
+                root.check(
+                        !own.contains(address),
+                        VIRTUAL_IPS,
+                        text,
+                        "must differ from address and agent-address, which never move");
+                root.check(!addresses.contains(address), VIRTUAL_IPS, text, "must be listed only once");
+                addresses.add(address);
+            }
+        }
+        return addresses;
     }
 }

@@ -110,6 +110,10 @@ final class PreflightCheck {
         results.add(checkStateDirectory(settings.stateDirectory()));
         results.add(checkPort("metrics", settings.metrics()));
         results.add(checkPort("health", settings.health()));
+        if (!settings.virtualIps().isEmpty()) {
+            Problem problem = VirtualIpHolder.checkHost(settings);
+            results.add(new Result("virtual-ips", problem == null ? List.of() : List.of(problem)));
+        }
         TlsContext tls = null;
         if (settings.tls() != null) {
             List<Problem> problems = new ArrayList<>();

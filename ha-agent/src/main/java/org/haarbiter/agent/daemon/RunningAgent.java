@@ -68,6 +68,7 @@ final class RunningAgent {
         long renewalNanos = Ticker.SYSTEM.nanos() - TimeUnit.MILLISECONDS.toNanos(sinceRenewalMillis);
         this.lock = acquireLock(settings);
         TlsContext tls;
+        VirtualIpHolder virtualIps;
         Engine engine;
         try {
             // First, so that a failed start causes a fence: an earlier agent may have left the server writable.
@@ -79,6 +80,7 @@ final class RunningAgent {
             }
             // Before the engine resolves the name. No waiting, which would delay that fence.
             HostNames.requireLocal(settings.identity().agent());
+            virtualIps = settings.virtualIps().isEmpty() ? null : new VirtualIpHolder(settings);
             OwnAddressFile.save(settings);
             engine = settings.server().open();
         } catch (IOException | RuntimeException e) {
@@ -94,7 +96,8 @@ final class RunningAgent {
                     settings.stateDirectory(),
                     settings.masters(),
                     tls,
-                    watchdog);
+                    watchdog,
+                    virtualIps);
         } catch (IOException e) {
             engine.close();
             abortStart();

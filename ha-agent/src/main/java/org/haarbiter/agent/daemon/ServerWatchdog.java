@@ -185,7 +185,9 @@ final class ServerWatchdog {
             return reject(connection, "runs in another pid or network namespace than the agent");
         }
         if (!hello.settings().equals(own.settings())) {
-            return reject(connection, "has other settings than the agent (group, member, address, timing or server)");
+            return reject(
+                    connection,
+                    "has other settings than the agent (group, member, address, timing, virtual-ips or server)");
         }
         ServerProcess process = open(hello.pid());
         if (process != null && process.killProblem() != null) {

@@ -50,7 +50,7 @@ final class StopHook {
     private StopHook() {}
 
     /**
-     * Fences the configured server if necessary. A server that was never adopted is left unchanged.
+     * Fences the configured server if necessary, and then removes its virtual IP addresses. A server that was never adopted is left unchanged.
      *
      * @return false if the server must be fenced and may still accept writes
      */
@@ -59,11 +59,13 @@ final class StopHook {
             LOG.info("leaving the server unchanged: its member was never adopted");
             return true;
         }
-        return fence(
+        boolean safe = fence(
                 engine,
                 Duration.ofMillis(settings.timing().probeTimeoutMillis()),
                 Duration.ofMillis(settings.timing().fenceBudgetMillis()),
                 timeout);
+        VirtualIpHolder.removeLeftovers(settings);
+        return safe;
     }
 
     /**

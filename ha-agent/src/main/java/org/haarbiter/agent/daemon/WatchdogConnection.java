@@ -50,7 +50,8 @@ final class WatchdogConnection implements AutoCloseable {
     record Hello(int pid, String namespaces, String settings) {
         /** The line that this process would send. */
         static Hello of(AgentSettings settings) throws IOException {
-            String fenceSettings = RunningAgent.lockName(settings) + settings.timing() + settings.server();
+            String fenceSettings =
+                    RunningAgent.lockName(settings) + settings.timing() + settings.virtualIps() + settings.server();
             return new Hello(
                     (int) ProcessHandle.current().pid(),
                     Files.readSymbolicLink(Path.of("/proc/self/ns/pid")) + ","

@@ -7,15 +7,20 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntConsumer;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.transport.AddressCache;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Resets the TCP connections on the server's port. Clients of an exiting server would otherwise wait until the kernel
@@ -25,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe; calls are serialized.
  */
 public final class ConnectionReset implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ConnectionReset.class);
+
     private static final int AF_NETLINK = 16;
     private static final int AF_INET = 2;
     private static final int AF_INET6 = 10;
@@ -41,6 +48,7 @@ public final class ConnectionReset implements AutoCloseable {
     private static final int REQUEST_BYTES = HEADER_BYTES + 56;
     private static final int ID_BYTES = 48;
     private static final int INODE_OFFSET = 68;
+    private static final int INET_DIAG_SKV6ONLY = 11;
     private static final int LISTEN_STATE = 10;
     private static final int SYN_SENT_STATE = 2;
 
@@ -176,6 +184,68 @@ public final class ConnectionReset implements AutoCloseable {
         }
     }
 
+    /** Resets all connections at a local address, on any port. Does nothing if connections cannot be reset. */
+    synchronized void resetAt(InetAddress local) {
+        if (unavailable != null || fd < 0) {
+            return;
+        }
+        byte[] wanted = toIpv6(local.getAddress());
+        IntConsumer collector = offset -> {
+            byte family = inBytes.get(offset);
+            inBytes.get(offset + 4, id);
+            readLocalAddress(family);
+            if (Arrays.equals(wanted, localAddress)) {
+                add(family);
+            }
+        };
+        try {
+            foundCount = 0;
+            discardResponses();
+            dump(AF_INET, OPEN_STATES, 0, 0, collector);
+            dump(AF_INET6, OPEN_STATES, 0, 0, collector);
+            destroyFound();
+        } catch (LastErrorException e) {
+            LOG.warn("cannot reset the connections at {}: {}", local.getHostAddress(), LibC.describe(e));
+        }
+    }
+
+    /**
+     * True if the server's port has listeners, but none that accepts connections at every local address of this IP
+     * version. False if that is unknown.
+     */
+    public synchronized boolean lacksWildcardListener(boolean ipv6) {
+        if (fd < 0) {
+            return false;
+        }
+        List<Boolean> covering = new ArrayList<>();
+        IntConsumer collector = offset -> {
+            byte family = inBytes.get(offset);
+            inBytes.get(offset + 4, id);
+            covering.add(isWildcard(family) && (family == AF_INET ? !ipv6 : (ipv6 || !isIpv6Only(offset))));
+        };
+        try {
+            discardResponses();
+            dump(AF_INET, 1 << LISTEN_STATE, port, 0, collector);
+            dump(AF_INET6, 1 << LISTEN_STATE, port, 0, collector);
+        } catch (LastErrorException e) {
+            LOG.warn("cannot list the listeners on port {}: {}", port, LibC.describe(e));
+            return false;
+        }
+        return !covering.isEmpty() && !covering.contains(true);
+    }
+
+    private boolean isIpv6Only(int messageOffset) {
+        int end = messageOffset - HEADER_BYTES + inBytes.getInt(messageOffset - HEADER_BYTES);
+        int offset = messageOffset + INODE_OFFSET + 4;
+        while (offset + 4 < end) {
+            if (inBytes.getShort(offset + 2) == INET_DIAG_SKV6ONLY) {
+                return inBytes.get(offset + 4) != 0;
+            }
+            offset += Math.max(4, (inBytes.getShort(offset) + 3) & ~3);
+        }
+        return false;
+    }
+
     /** Counts the connections that {@link #reset} would reset now, without resetting any; -1 if that is unknown. */
     public synchronized int count() {
         if (unavailable != null || fd < 0) {
@@ -249,6 +319,11 @@ public final class ConnectionReset implements AutoCloseable {
     }
 
     private void find(int family, int states, int localPort, int remotePort) {
+        dump(family, states, localPort, remotePort, this::collectIfMatching);
+    }
+
+    /** Passes the offset of each socket's message in {@link #inBytes} to the collector. Port 0 matches any port. */
+    private void dump(int family, int states, int localPort, int remotePort, IntConsumer collector) {
         Arrays.fill(id, (byte) 0);
         id[0] = (byte) (localPort >> 8);
         id[1] = (byte) localPort;
@@ -269,7 +344,7 @@ public final class ConnectionReset implements AutoCloseable {
                     return;
                 }
                 if (type == SOCK_DIAG_BY_FAMILY && size >= HEADER_BYTES + INODE_OFFSET + 4) {
-                    collectIfMatching(offset + HEADER_BYTES);
+                    collector.accept(offset + HEADER_BYTES);
                 }
                 offset += (size + 3) & ~3;
             }
@@ -310,7 +385,7 @@ public final class ConnectionReset implements AutoCloseable {
         foundCount++;
     }
 
-    private boolean belongsToServer(byte family, byte state) {
+    private void readLocalAddress(byte family) {
         if (family == AF_INET) {
             Arrays.fill(localAddress, (byte) 0);
             localAddress[10] = (byte) 0xff;
@@ -319,6 +394,10 @@ public final class ConnectionReset implements AutoCloseable {
         } else {
             System.arraycopy(id, 4, localAddress, 0, 16);
         }
+    }
+
+    private boolean belongsToServer(byte family, byte state) {
+        readLocalAddress(family);
         for (byte[] address : addresses) {
             if (Arrays.equals(address, localAddress)) {
                 return true;

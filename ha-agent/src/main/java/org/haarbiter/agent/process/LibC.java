@@ -59,6 +59,9 @@ final class LibC {
 
     static native long send(int fd, Pointer buffer, long length, int flags) throws LastErrorException;
 
+    static native long sendto(int fd, Pointer buffer, long length, int flags, Pointer address, int addressLength)
+            throws LastErrorException;
+
     static native int poll(Pointer fds, long count, int timeoutMillis) throws LastErrorException;
 
     static native int close(int fd) throws LastErrorException;

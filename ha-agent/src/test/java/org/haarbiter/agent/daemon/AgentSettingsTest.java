@@ -17,6 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class AgentSettingsTest {
@@ -66,6 +67,22 @@ class AgentSettingsTest {
         assertThat(settings.replication()).isNull();
         assertThat(settings.tls()).isNull();
         assertThat(settings.toString()).doesNotContain("secret");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            redis         | "10.0.1.100/24"         | without a prefix length
+            redis         | "10.0.1.300"            | 10.0.1.300 (must be a unicast IP address
+            redis         | "fe80::1"               | not link-local
+            redis         | "10.0.1.21"             | must differ from address
+            redis         | "fd00::1", "fd00:0::1"  | must be listed only once
+            elasticsearch | "10.0.1.100"            | not supported for engine elasticsearch
+            """)
+    void rejectsInvalidVirtualIps(String engine, String addresses, String message) {
+        assertThatThrownBy(() -> read("engine: " + engine + "\nserver: {credentials-file: agent.yaml}\nvirtual-ips: ["
+                        + addresses + "]\n"))
+                .isInstanceOf(SettingsException.class)
+                .hasMessageContainingAll("virtual-ips", message);
     }
 
     @Test

@@ -47,6 +47,7 @@ class AgentSupervisorTest {
                 null,
                 Timing.Profile.NORMAL.timing(),
                 0,
+                List.of(),
                 () -> new MemoryEngine(fleet, server),
                 null,
                 LogSettings.DEFAULTS);

@@ -63,6 +63,7 @@ class ServerWatchdogTest {
                 null,
                 Timing.Profile.WAN.timing(),
                 0,
+                List.of(),
                 NO_ENGINE,
                 null,
                 LogSettings.DEFAULTS);

@@ -198,6 +198,7 @@ final class GroupCommand extends ParentCommand {
                                         + String.join(", ", view.guarantees().peers()) + " renew its lease"));
                 out.println("On agent loss:   " + view.guarantees().agentLossProtection());
             }
+            printVirtualIps(out, view.members());
             out.println();
             out.print(printer.table(
                     List.of(
@@ -223,6 +224,21 @@ final class GroupCommand extends ParentCommand {
                                 + TablePrinter.orDash(member.replication().applied())));
             }
             print(out, printer, view.dns());
+        }
+
+        private static void printVirtualIps(PrintWriter out, List<MemberView> members) {
+            for (String address : members.stream()
+                    .flatMap(member -> member.virtualIps().addresses().stream())
+                    .distinct()
+                    .toList()) {
+                List<String> holders = members.stream()
+                        .filter(member -> member.virtualIps().held()
+                                && member.virtualIps().addresses().contains(address))
+                        .map(MemberView::name)
+                        .toList();
+                out.println("Virtual IP:      " + address
+                        + (holders.isEmpty() ? ", no known holder" : " on " + String.join(", ", holders)));
+            }
         }
 
         private static List<String> row(MemberView member, String unit) {

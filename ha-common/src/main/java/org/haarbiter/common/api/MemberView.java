@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param writes the member's writability, lease and acks
  * @param replication the member's replication source and positions
  * @param agent the member's agent
+ * @param virtualIps the member's virtual IP addresses
  * @param problems most severe first
  */
 public record MemberView(
@@ -37,6 +38,7 @@ public record MemberView(
         Writes writes,
         Replication replication,
         Agent agent,
+        VirtualIps virtualIps,
         List<Problem> problems) {
     /** Copies the list. */
     public MemberView {
@@ -88,6 +90,19 @@ public record MemberView(
             @Nullable Long leaseRemainingMillis,
             @Nullable Integer syncReplicas,
             int requiredAcks) {}
+
+    /**
+     * The member's virtual IP addresses.
+     *
+     * @param addresses the addresses in its agent's settings; empty for none, or if the agent was never seen
+     * @param held true if the agent is reachable and holds them
+     */
+    public record VirtualIps(List<String> addresses, boolean held) {
+        /** Copies the list. */
+        public VirtualIps {
+            addresses = List.copyOf(addresses);
+        }
+    }
 
     /**
      * The member's agent.

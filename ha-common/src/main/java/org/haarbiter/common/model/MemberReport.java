@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param problems the problems that the agent has detected, other than the promotion blockers in {@code eligibility}
  * @param eligibility the server's eligibility for promotion
  * @param preparation the result of the goal's task; null if there is no task, or it is still running
+ * @param virtualIps the virtual IP addresses in the agent's settings
  */
 public record MemberReport(
         Identity identity,
@@ -41,7 +42,8 @@ public record MemberReport(
         List<ResourceUsage> usage,
         List<Problem> problems,
         Eligibility eligibility,
-        @Nullable PreparationStatus preparation)
+        @Nullable PreparationStatus preparation,
+        VirtualIpStatus virtualIps)
         implements ServerFacts {
 
     /** The {@link #priority} of a member that is promoted only as a last resort. */
@@ -53,7 +55,7 @@ public record MemberReport(
         problems = List.copyOf(problems);
     }
 
-    /** Creates a report without resource usage or the result of a task. */
+    /** Creates a report without resource usage, the result of a task, or virtual IP addresses. */
     public MemberReport(
             Identity identity,
             ServerStatus server,
@@ -81,7 +83,8 @@ public record MemberReport(
                 List.of(),
                 problems,
                 eligibility,
-                null);
+                null,
+                VirtualIpStatus.NONE);
     }
 
     /**
@@ -249,6 +252,7 @@ public record MemberReport(
                 && priority == other.priority
                 && peerLeaseStatus.equalsIgnoringProgress(other.peerLeaseStatus)
                 && Objects.equals(watchdog, other.watchdog)
+                && Objects.equals(virtualIps, other.virtualIps)
                 && Objects.equals(node, other.node)
                 && usage.equals(other.usage)
                 && Objects.equals(preparation, other.preparation)
@@ -283,7 +287,9 @@ public record MemberReport(
                 usage,
                 problems,
                 eligibility,
-                preparation);
+                usage,
+                preparation,
+                virtualIps);
     }
 
     /** A copy with this result of a task. */
@@ -302,6 +308,27 @@ public record MemberReport(
                 usage,
                 problems,
                 eligibility,
+                status,
+                virtualIps);
+    }
+
+    /** A copy with these virtual IP addresses. */
+    public MemberReport withVirtualIps(VirtualIpStatus status) {
+        return new MemberReport(
+                identity,
+                server,
+                replication,
+                epochs,
+                ackStatus,
+                data,
+                priority,
+                peerLeaseStatus,
+                watchdog,
+                node,
+                problems,
+                eligibility,
+                usage,
+                preparation,
                 status);
     }
 
@@ -358,7 +385,9 @@ public record MemberReport(
                 usage,
                 problems,
                 eligibility,
-                preparation);
+                usage,
+                preparation,
+                virtualIps);
     }
 
     /** A copy with this watchdog status. */
@@ -396,7 +425,9 @@ public record MemberReport(
                 usage,
                 newProblems,
                 eligibility,
-                preparation);
+                usage,
+                preparation,
+                virtualIps);
     }
 
     private MemberReport with(WatchdogStatus newWatchdog, List<Problem> newProblems, Eligibility newEligibility) {
@@ -414,6 +445,7 @@ public record MemberReport(
                 usage,
                 newProblems,
                 newEligibility,
-                preparation);
+                preparation,
+                virtualIps);
     }
 }

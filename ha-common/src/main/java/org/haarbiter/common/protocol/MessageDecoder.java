@@ -39,6 +39,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.model.text.TextSanitizer;
@@ -203,7 +204,22 @@ public final class MessageDecoder {
                 usage(message.getUsageList()),
                 identity.attributeProblems(problems("report.problems", message.getProblemsList())),
                 eligibility(identity, message.getEligibility()),
-                message.hasPreparation() ? preparation(message.getPreparation()) : null);
+                message.hasPreparation() ? preparation(message.getPreparation()) : null,
+                virtualIps(message));
+    }
+
+    private static VirtualIpStatus virtualIps(MemberReportMessage message) throws WireException {
+        if (message.getVirtualIpsCount() > VirtualIpStatus.MAX_ADDRESSES) {
+            throw new WireException(
+                    "report.virtual_ips",
+                    message.getVirtualIpsCount() + " addresses",
+                    "at most " + VirtualIpStatus.MAX_ADDRESSES);
+        }
+        List<String> addresses = new ArrayList<>();
+        for (String address : message.getVirtualIpsList()) {
+            addresses.add(bounded("report.virtual_ips", address, WireLimits.MAX_NAME));
+        }
+        return new VirtualIpStatus(addresses, message.getVirtualIpsHeld());
     }
 
     /**

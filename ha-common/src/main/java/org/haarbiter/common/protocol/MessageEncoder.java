@@ -231,6 +231,8 @@ public final class MessageEncoder {
                 .setRebuilding(report.rebuilding())
                 .setErrantTransactions(truncate(report.errantTransactions()))
                 .setWatchdog(encode(report.watchdog()))
+                .addAllVirtualIps(report.virtualIps().addresses())
+                .setVirtualIpsHeld(report.virtualIps().held())
                 .setEligibility(encode(report.eligibility()));
         if (report.ackStatus().replicas().known()) {
             message.setReplicas(encode(report.ackStatus().replicas()));

@@ -35,6 +35,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.model.text.TextSanitizer;
@@ -99,7 +100,10 @@ public final class RandomMessages {
                         random.nextBoolean(),
                         new ConfigSnapshot(text(20), texts(), texts()),
                         new PriorPosition(position(kind), count(), random.nextBoolean())),
-                random.nextBoolean() ? null : preparation());
+                random.nextBoolean() ? null : preparation(),
+                random.nextBoolean()
+                        ? VirtualIpStatus.NONE
+                        : new VirtualIpStatus(List.of(text(40), text(40)), random.nextBoolean()));
     }
 
     private TreeMap<String, String> texts() {

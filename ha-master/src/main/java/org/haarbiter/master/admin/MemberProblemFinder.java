@@ -10,6 +10,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -364,6 +365,16 @@ final class MemberProblemFinder {
             found.addAll(report.eligibility()
                     .config()
                     .differences(primaryReport.report().eligibility().config(), primary));
+            VirtualIpStatus expected = primaryReport.report().virtualIps();
+            if (report.electable() && !report.virtualIps().addresses().equals(expected.addresses())) {
+                found.add(
+                        Problem.warning(
+                                ProblemCode.CONFIGURATION_DRIFT,
+                                "virtual-ips is " + report.virtualIps().describe() + ", but " + expected.describe()
+                                        + " on " + primary
+                                        + ". The addresses would change or disappear after this member's promotion.",
+                                "Use the same value in the settings of all agents of the group, or set 'electable: false' for this one."));
+            }
         }
     }
 

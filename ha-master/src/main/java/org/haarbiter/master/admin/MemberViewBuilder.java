@@ -1,5 +1,6 @@
 package org.haarbiter.master.admin;
 
+import java.util.List;
 import java.util.SortedMap;
 import org.haarbiter.common.api.GoalView;
 import org.haarbiter.common.api.MemberView;
@@ -98,6 +99,9 @@ final class MemberViewBuilder {
                                                 : goal.source().toString(),
                                         goal.targetPosition(),
                                         goal.reason())),
+                new MemberView.VirtualIps(
+                        report.virtualIps().addresses(),
+                        fresh && report.virtualIps().held()),
                 problemFinder.find(member, recorded, role));
     }
 
@@ -118,6 +122,7 @@ final class MemberViewBuilder {
                 new MemberView.Writes(false, 0, 0, 0, observed.leaseRemainingMillis(member), null, 0),
                 new MemberView.Replication("", false, false, "", "", null, null, null),
                 new MemberView.Agent(null, recorded != null && recorded.electable(), "", null),
+                new MemberView.VirtualIps(List.of(), false),
                 problemFinder.find(member, recorded, role));
     }
 
