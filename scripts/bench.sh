@@ -7,7 +7,7 @@ set -euo pipefail
 usage() {
   cat <<'EOF'
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
-                                 [--fault kill|hang|partition|switchover] [--client dns|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
+                                 [--fault kill|hang|partition|switchover] [--client dns|vip|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
                                  [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline sentinel|script|containers] [--watchers N] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
@@ -36,6 +36,8 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
              of the client's outage and of each phase. Exits with 1 if an acknowledged write was lost or two servers accepted writes
              at once. Redis acknowledges unreplicated writes, so its lost writes are only counted, unless --wait 1 is given.
                --warm           Reuse the processes and discard three warm-up failovers. Results are better than in production.
+               --client vip     Alternate between a client of the virtual IP and one of the DNS name, N runs each. Each server's host is
+                                a network namespace (needs root and IPv6).
                --baseline sentinel
                                 Repeat the runs with Redis Sentinel at down-after-milliseconds 5000, 1000 and 500. The client is then
                                 "any", and each fault lasts 10 s, so that the client also sees the recovery.

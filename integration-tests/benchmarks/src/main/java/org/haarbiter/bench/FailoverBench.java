@@ -20,6 +20,7 @@ import org.haarbiter.common.settings.Timing;
 import org.haarbiter.demo.Demo;
 import org.haarbiter.testkit.DataClient;
 import org.haarbiter.testkit.DatabaseServer;
+import org.haarbiter.testkit.VirtualNetwork;
 import org.haarbiter.testkit.cluster.ArbiterSystem;
 import org.haarbiter.testkit.cluster.ComposeStack;
 import org.haarbiter.testkit.cluster.ContainerFailover;
@@ -78,7 +79,8 @@ public final class FailoverBench implements Callable<Integer> {
     @Option(
             names = "--client",
             converter = ClientConverter.class,
-            description = "dns, any, or with redis sentinel (default: dns; with --baseline any)")
+            description =
+                    "dns, any, vip (repeats the runs with dns), or with redis sentinel (default: dns; with --baseline any)")
     private FailoverRun.@Nullable Client client;
 
     @Option(
@@ -184,7 +186,11 @@ public final class FailoverBench implements Callable<Integer> {
         }
         System.out.println(conditions());
         List<Series> allSeries = new ArrayList<>();
-        allSeries.add(measure((cluster, series) -> runWithArbiter(cluster, series, "")));
+        if (client() == FailoverRun.Client.VIP) {
+            allSeries.addAll(measureVirtualIpAndDns());
+        } else {
+            allSeries.add(measure((cluster, series) -> runWithArbiter(cluster, series, "")));
+        }
         if (watchers > 0) {
             allSeries.add(measure((cluster, series) -> {
                 try (PollingClients pollers = new PollingClients(
@@ -222,8 +228,21 @@ public final class FailoverBench implements Callable<Integer> {
         return report(allSeries);
     }
 
+    /** Alternates between the two clients, in the same layout, because a machine's speed varies over minutes. */
+    private List<Series> measureVirtualIpAndDns() throws IOException, SQLException, InterruptedException {
+        List<Series> both = List.of(new Series(FailoverRun.Client.VIP), new Series(FailoverRun.Client.DNS));
+        while (both.get(1).results.size() < runs) {
+            for (Series next : both) {
+                measureInNewCluster(
+                        (cluster, series) -> runWithArbiter(cluster, series, " through " + series.client.label()),
+                        next);
+            }
+        }
+        return both;
+    }
+
     private Series measureContainers() throws IOException {
-        Series series = new Series();
+        Series series = new Series(client());
         series.systemName = "containers";
         System.out.println(series.systemName + ":");
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-bench-");
@@ -252,27 +271,35 @@ public final class FailoverBench implements Callable<Integer> {
      * --warm}.
      */
     private Series measure(Workload workload) throws IOException, SQLException, InterruptedException {
-        Series series = new Series();
+        Series series = new Series(client());
         while (series.results.size() < runs) {
-            // Docker's volumes are on a disk, so the processes that are compared with them must not use a tmpfs.
-            Path workDir = baseline == Baseline.CONTAINERS
-                    ? WorkDirectories.deleteAtExit(Files.createTempDirectory("ha-arbiter-bench-"))
-                    : WorkDirectories.createTemporary("ha-arbiter-bench-");
-            TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault == Fault.PARTITION)
-                    .withProfile(profileName())
-                    .withMembers(members())
-                    .withNodes(nodes);
-            try (TestCluster cluster =
-                    TestCluster.open(embeddedDns || baseline == Baseline.CONTAINERS ? spec.withEmbeddedDns() : spec)) {
-                cluster.awaitPrimary(START_TIMEOUT);
-                cluster.api().awaitRecovered(TestCluster.GROUP, members(), START_TIMEOUT);
-                cluster.api().awaitStable();
-                workload.run(cluster, series);
-            }
-            // Delete after each run, or the data files would fill a tmpfs work directory.
-            WorkDirectories.delete(workDir);
+            measureInNewCluster(workload, series);
         }
         return series;
+    }
+
+    private void measureInNewCluster(Workload workload, Series series)
+            throws IOException, SQLException, InterruptedException {
+        // Docker's volumes are on a disk, so the processes that are compared with them must not use a tmpfs.
+        Path workDir = baseline == Baseline.CONTAINERS
+                ? WorkDirectories.deleteAtExit(Files.createTempDirectory("ha-arbiter-bench-"))
+                : WorkDirectories.createTemporary("ha-arbiter-bench-");
+        TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault == Fault.PARTITION)
+                .withProfile(profileName())
+                .withMembers(members())
+                .withNodes(nodes);
+        if (client() == FailoverRun.Client.VIP) {
+            spec = spec.withLayout(TestClusterSpec.Layout.VIRTUAL_IP);
+        }
+        try (TestCluster cluster =
+                TestCluster.open(embeddedDns || baseline == Baseline.CONTAINERS ? spec.withEmbeddedDns() : spec)) {
+            cluster.awaitPrimary(START_TIMEOUT);
+            cluster.api().awaitRecovered(TestCluster.GROUP, members(), START_TIMEOUT);
+            cluster.api().awaitStable();
+            workload.run(cluster, series);
+        }
+        // Delete after each run, or the data files would fill a tmpfs work directory.
+        WorkDirectories.delete(workDir);
     }
 
     private void runWithArbiter(TestCluster cluster, Series series, String suffix)
@@ -297,6 +324,16 @@ public final class FailoverBench implements Callable<Integer> {
     }
 
     private Optional<String> validateOptions() {
+        if (client == FailoverRun.Client.VIP) {
+            if (engine == TestClusterSpec.Engine.ELASTICSEARCH || baseline != null || watchers > 0) {
+                return Optional.of(
+                        "--client vip: supports mysql, mariadb and redis, without --baseline and --watchers");
+            }
+            Optional<String> unavailable = VirtualNetwork.unavailableReason();
+            if (unavailable.isPresent()) {
+                return Optional.of("--client vip: " + unavailable.get());
+            }
+        }
         if (baseline == Baseline.CONTAINERS
                 && (engine == TestClusterSpec.Engine.ELASTICSEARCH
                         || fault == Fault.SWITCHOVER
@@ -362,9 +399,14 @@ public final class FailoverBench implements Callable<Integer> {
      */
     private static final class Series {
         private final List<FailoverRun.Result> results = new ArrayList<>();
+        private final FailoverRun.Client client;
         private String systemName = "";
         private long lostWrites;
         private double twoWritersMillis;
+
+        Series(FailoverRun.Client client) {
+            this.client = client;
+        }
     }
 
     /** Recovers a group after its primary has failed. */
@@ -374,7 +416,7 @@ public final class FailoverBench implements Callable<Integer> {
 
     private void runFailovers(TestCluster cluster, HaSystem system, String name, Recovery recovery, Series series)
             throws IOException, InterruptedException {
-        if ((baseline != null || watchers > 0) && series.results.isEmpty()) {
+        if (client() == FailoverRun.Client.VIP || ((baseline != null || watchers > 0) && series.results.isEmpty())) {
             System.out.println(name + ":");
         }
         series.systemName = name;
@@ -386,7 +428,7 @@ public final class FailoverBench implements Callable<Integer> {
                     system,
                     new FailoverRun.Spec(
                             fault,
-                            client(),
+                            series.client,
                             Demo.writeClient(cluster, waitReplicas),
                             rate,
                             ++runCount * FailoverRun.IDS_PER_RUN,
@@ -488,8 +530,10 @@ public final class FailoverBench implements Callable<Integer> {
         if (json) {
             System.out.println(new ObjectMapper().writeValueAsString(values));
         }
-        Series arbiter = allSeries.get(0);
-        return (arbiter.lostWrites == 0 || Demo.mayLoseWrites(engine, waitReplicas)) && arbiter.twoWritersMillis == 0
+        List<Series> checked = client() == FailoverRun.Client.VIP ? allSeries : allSeries.subList(0, 1);
+        return checked.stream()
+                        .allMatch(arbiter -> (arbiter.lostWrites == 0 || Demo.mayLoseWrites(engine, waitReplicas))
+                                && arbiter.twoWritersMillis == 0)
                 ? 0
                 : 1;
     }
@@ -502,7 +546,7 @@ public final class FailoverBench implements Callable<Integer> {
         values.put("fault", fault.label());
         values.put("profile", profileName());
         values.put("warm_ups", warmUps());
-        values.put("client", client().label());
+        values.put("client", series.client.label());
         if (engine == TestClusterSpec.Engine.REDIS) {
             values.put("wait", waitReplicas);
         }

@@ -73,6 +73,11 @@ public interface DataClient {
         /** The highest stored ID of each given writer, read in one query; 0 for none. */
         List<Long> latestIds(List<Writer> writers) throws Failure;
 
+        /** The host of the server's own address, which identifies a server that was reached through a virtual IP. */
+        default String serverHost() throws Failure {
+            throw new UnsupportedOperationException("this engine has no virtual IP");
+        }
+
         /** Sends a request that a healthy server rejects. */
         void sendInvalidRequest() throws Failure;
 

@@ -95,6 +95,16 @@ final class JdbcDataClient implements DataClient {
         }
 
         @Override
+        public String serverHost() throws Failure {
+            try (ResultSet rows = statement.executeQuery("SELECT @@report_host")) {
+                rows.next();
+                return rows.getString(1);
+            } catch (SQLException e) {
+                throw failure(e);
+            }
+        }
+
+        @Override
         public void sendInvalidRequest() throws Failure {
             update("INSERT INTO app.no_such_table (id) VALUES (1)");
         }

@@ -176,6 +176,15 @@ record RedisDataClient(int replicas, int waitMillis) implements DataClient {
         }
 
         @Override
+        public String serverHost() throws Failure {
+            try {
+                return String.join("", jedis.configGet("replica-announce-ip").values());
+            } catch (JedisException e) {
+                throw connectionFailure(e);
+            }
+        }
+
+        @Override
         public void sendInvalidRequest() throws Failure {
             try {
                 jedis.sendCommand(Protocol.Command.ZADD, KEY);

@@ -70,7 +70,9 @@ public final class RedisServer extends ChildServer {
         appendUser(text, TestAccount.ROOT, "~* &* +@all");
         appendUser(text, TestAccount.AGENT, AGENT_ACL);
         appendUser(text, TestAccount.REPLICATION, "nocommands resetkeys resetchannels +psync +replconf +ping");
-        appendUser(text, TestAccount.APPLICATION, "~* &* +@all -@admin -@dangerous");
+        // Behind a virtual IP, a client reads a setting to tell which server it has reached.
+        boolean wildcard = spec().settings().stream().anyMatch(line -> line.startsWith("bind *"));
+        appendUser(text, TestAccount.APPLICATION, "~* &* +@all -@admin -@dangerous" + (wildcard ? " +config|get" : ""));
         for (String line : spec().settings()) {
             text.append(line).append('\n');
         }

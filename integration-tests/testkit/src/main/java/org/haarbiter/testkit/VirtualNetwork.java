@@ -223,6 +223,16 @@ public final class VirtualNetwork implements AutoCloseable {
                 """.formatted(chains, jumps));
     }
 
+    /** Also gives the hosts the addresses fd77::1/64, fd77::2/64 and so on. */
+    public void enableIpv6() throws IOException {
+        StringBuilder script = new StringBuilder("set -e\n");
+        int number = 0;
+        for (Node node : nodes.values()) {
+            appendLine(script, ip, "-n", node.namespace, "addr add fd77::" + ++number + "/64 dev eth0 nodad");
+        }
+        Shell.run(List.of("sh"), script.toString());
+    }
+
     /** Gives hosts other addresses in 127.77.0.0/24, by name, and clears all ARP caches. {@link Node#address} keeps the first one. */
     public void renumber(Map<String, String> addresses) throws IOException {
         StringBuilder script = new StringBuilder("set -e\n");

@@ -30,6 +30,7 @@ import org.xbill.DNS.TextParseException;
  * <p>In addition to the load connections, probe threads detect the first writable server. While writes are stalled,
  * they repeat the primary lookup every few milliseconds and try the returned address immediately. Each address has at
  * most one attempt in flight, on its own thread, so a connection that hangs on a dead server does not delay detection.
+ * A {@link VirtualIp} gets another attempt for every 20 ms without a response.
  * With {@link AnyMember}, every member is probed continuously in order to detect split brain.
  *
  * <p>Runs on its own threads. Thread-safe.
@@ -55,7 +56,7 @@ public final class WriteWorkload implements AutoCloseable {
     private static final long FALLBACK_RETRY_NANOS = 20_000_000L;
 
     /** How the client finds the primary. */
-    public sealed interface Target permits DnsName, Sentinels, AnyMember {}
+    public sealed interface Target permits DnsName, VirtualIp, Sentinels, AnyMember {}
 
     /**
      * Finds the primary only by resolving a DNS name on each connect.
@@ -65,6 +66,13 @@ public final class WriteWorkload implements AutoCloseable {
      * @param port the database port
      */
     public record DnsName(HostPort dns, String name, int port) implements Target {}
+
+    /**
+     * Connects only to one address, which moves with the primary. Each new connection asks which server it has reached.
+     *
+     * @param address the virtual IP and the database port
+     */
+    public record VirtualIp(HostPort address) implements Target {}
 
     /**
      * Finds the primary only by querying Redis Sentinels or Sentinel-compatible servers.
@@ -195,8 +203,8 @@ public final class WriteWorkload implements AutoCloseable {
         }
     }
 
-    /** A connection, together with its server's address. */
-    private record Connection(HostPort server, DataClient.Session session, long connectedNanos) {}
+    /** A connection, together with the address that it was opened to, and its server's own address. */
+    private record Connection(HostPort remote, HostPort server, DataClient.Session session, long connectedNanos) {}
 
     private final Target target;
     private final Config config;
@@ -211,6 +219,9 @@ public final class WriteWorkload implements AutoCloseable {
     private volatile boolean warmedUp;
     private volatile long lastAckedNanos = System.nanoTime();
     private volatile @Nullable HostPort lastServer;
+
+    /** When a probe last started, or had a write rejected. */
+    private volatile long probeActiveNanos = System.nanoTime();
 
     private WriteWorkload(Target target, Config config) {
         this.target = target;
@@ -331,7 +342,7 @@ public final class WriteWorkload implements AutoCloseable {
                     continue;
                 }
                 if (connection != null
-                        && (outcome == Outcome.BROKEN || !resolver.stillResolvesTo(connection.server()))) {
+                        && (outcome == Outcome.BROKEN || !resolver.stillResolvesTo(connection.remote()))) {
                     disconnect(connection);
                     connection = null;
                     brokenNanos = System.nanoTime();
@@ -371,7 +382,7 @@ public final class WriteWorkload implements AutoCloseable {
         @Nullable
         HostPort current() {
             if (delegate == null) {
-                return lastServer;
+                return target instanceof VirtualIp virtual ? virtual.address() : lastServer;
             }
             try {
                 return delegate.primary().orElse(null);
@@ -395,7 +406,7 @@ public final class WriteWorkload implements AutoCloseable {
         }
     }
 
-    /** Creates the resolver for the target, or returns null for {@link AnyMember}. */
+    /** Creates the resolver for the target, or returns null if it needs no lookup. */
     private @Nullable PrimaryResolver newResolver() throws IOException {
         if (target instanceof DnsName name) {
             return new DnsResolverAdapter(
@@ -436,14 +447,20 @@ public final class WriteWorkload implements AutoCloseable {
 
     private @Nullable Connection connect(HostPort server) {
         long startNanos = System.nanoTime();
+        Connection connection = null;
         try {
             DataClient.Session session =
                     config.client().connect(server, config.connectTimeoutMillis(), config.socketTimeoutMillis());
-            Connection connection = new Connection(server, session, startNanos);
+            connection = new Connection(server, server, session, startNanos);
+            if (target instanceof VirtualIp virtual && virtual.address().equals(server)) {
+                connection =
+                        new Connection(server, new HostPort(session.serverHost(), server.port()), session, startNanos);
+            }
             connections.add(connection);
             return connection;
         } catch (DataClient.Failure e) {
             recordFailure("connect", e);
+            disconnect(connection);
             return null;
         }
     }
@@ -492,7 +509,11 @@ public final class WriteWorkload implements AutoCloseable {
                     continue;
                 }
                 HostPort server = resolver.current();
-                if (server != null && probing.add(server)) {
+                // An attempt that hangs on the old holder of a virtual IP must not hide the new one.
+                boolean hanging =
+                        target instanceof VirtualIp && System.nanoTime() - probeActiveNanos >= FALLBACK_RETRY_NANOS;
+                if (server != null && (probing.add(server) || hanging)) {
+                    probeActiveNanos = System.nanoTime();
                     spawn(() -> probeOnce(server));
                 }
                 pauseBeforeRetry();
@@ -518,6 +539,7 @@ public final class WriteWorkload implements AutoCloseable {
                     break;
                 }
                 rejections++;
+                probeActiveNanos = System.nanoTime();
                 pauseBeforeRetry();
             }
             disconnect(connection);

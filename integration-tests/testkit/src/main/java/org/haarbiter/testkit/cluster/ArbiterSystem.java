@@ -31,6 +31,7 @@ public record ArbiterSystem(TestCluster cluster) implements HaSystem {
     public WriteWorkload.Target target(FailoverRun.Client client) {
         return switch (client) {
             case DNS -> cluster.dns().writeTarget();
+            case VIP -> cluster.servers().virtualIpTarget(TestTopology.VIRTUAL_IPS.get(0));
             case ANY -> cluster.servers().anyMemberTarget();
             case SENTINEL -> new WriteWorkload.Sentinels(cluster.masters().sentinelAddresses(), TestCluster.GROUP);
         };

@@ -35,6 +35,8 @@ public final class FailoverRun {
     public enum Client {
         /** The client resolves the primary's DNS name on each connect. */
         DNS,
+        /** The client connects to the group's virtual IPv4 address. */
+        VIP,
         /** The client tries every member. */
         ANY,
         /** The client queries the masters over the Sentinel protocol, or real Sentinels if they manage the group. */

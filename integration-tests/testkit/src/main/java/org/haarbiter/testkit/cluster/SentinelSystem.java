@@ -134,6 +134,7 @@ public final class SentinelSystem implements HaSystem, AutoCloseable {
             case SENTINEL ->
                 new WriteWorkload.Sentinels(
                         sentinels.stream().map(SentinelProcess::address).toList(), TestCluster.GROUP);
+            case VIP -> throw new IllegalArgumentException("Sentinel moves no virtual IP");
             case DNS -> throw new IllegalArgumentException("Sentinel publishes nothing in DNS");
         };
     }

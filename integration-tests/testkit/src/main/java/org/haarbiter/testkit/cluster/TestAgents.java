@@ -152,6 +152,9 @@ public final class TestAgents {
                         server.socket().toAbsolutePath(),
                         server.dataDir().toAbsolutePath(),
                         server instanceof SqlServer sql ? sqlLines(sql) : "");
+        if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP && groupName.equals(TestCluster.GROUP)) {
+            config += "virtual-ips: [\"" + String.join("\", \"", TestTopology.VIRTUAL_IPS) + "\"]\n";
+        }
         return processes.configure(server.name(), topology.host(server.name()), config);
     }
 

@@ -76,6 +76,9 @@ public final class TestCluster implements AutoCloseable {
     }
 
     private void start(Function<ServerSpec, SqlServer> mysqlFactory) throws IOException {
+        if (spec.layout() == TestClusterSpec.Layout.VIRTUAL_IP) {
+            topology.network().enableIpv6();
+        }
         if (!spec.embeddedDns()) {
             dns.server().start();
         }

@@ -82,6 +82,11 @@ public record TestClusterSpec(
         /** Each database server, or each node of a cluster, has a host of its own, with its agent. All other processes share one host. */
         SEPARATE_HOSTS,
         /**
+         * As {@link #SEPARATE_HOSTS}, with IPv6. The agents hold {@link TestTopology#VIRTUAL_IPS}, and the servers listen on all addresses.
+         * Not for Elasticsearch.
+         */
+        VIRTUAL_IP,
+        /**
          * Each database server or cluster node, each master, and the DNS server have a host of their own. The hosts are in three sites. The
          * first half of the servers and the first master are in {@code north}. The other servers and the second master are in {@code south}.
          * The third master and DNS are in {@code west}. North and south have a host for clients.
@@ -188,6 +193,22 @@ public record TestClusterSpec(
                 nodes,
                 embeddedDns,
                 List.copyOf(names));
+    }
+
+    /** A copy of this specification with the given layout. */
+    public TestClusterSpec withLayout(Layout newLayout) {
+        return new TestClusterSpec(
+                engine,
+                members,
+                workDir,
+                newLayout,
+                masters,
+                profile,
+                durability,
+                masterSettings,
+                nodes,
+                embeddedDns,
+                extraHosts);
     }
 
     /** A copy of this specification with the given timing profile. */

@@ -55,7 +55,11 @@ public final class TestServers {
             String host = topology.serverHosts(i).get(0);
             HostPort address = new HostPort(topology.address(host, "127.0.1." + i), PORT);
             servers.add(ServerSpec.of(topology.memberName(i), address, i, spec.workDir())
-                    .withHost(topology.host(host)));
+                    .withHost(topology.host(host))
+                    .withSettings(
+                            spec.layout() != TestClusterSpec.Layout.VIRTUAL_IP
+                                    ? List.of()
+                                    : List.of(spec.engine().isSql() ? "bind_address=*" : "bind * ::*")));
         }
         ReplicatedGroup<? extends DatabaseServer> started = switch (spec.engine()) {
             case MYSQL -> registerSqlGroup(ReplicatedGroup.start(servers, mysqlFactory));
@@ -240,6 +244,11 @@ public final class TestServers {
     /** The target for a client that knows every member. */
     public WriteWorkload.Target anyMemberTarget() {
         return new WriteWorkload.AnyMember(addresses());
+    }
+
+    /** The target for a client that knows only one of {@link TestTopology#VIRTUAL_IPS}. */
+    public WriteWorkload.Target virtualIpTarget(String address) {
+        return new WriteWorkload.VirtualIp(new HostPort(address, PORT));
     }
 
     /** The engine's default client, for which the primary's acknowledgement is sufficient. */

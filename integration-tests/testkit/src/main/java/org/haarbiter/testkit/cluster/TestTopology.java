@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The hosts, sites and IP addresses of a {@link TestCluster}. In the one-machine layout, every host is the local one. */
 public final class TestTopology {
+    /** The main group's IPv4 and IPv6 address in the layout {@link TestClusterSpec.Layout#VIRTUAL_IP}. */
+    public static final List<String> VIRTUAL_IPS = List.of("127.77.0.250", "fd77::250");
+
     /** The sites in which clients can run. */
     static final List<String> CLIENT_SITES = List.of("north", "south");
 
