@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [nginx] [consul] [prometheus] [browser] [systemd] [clients] [node] [containers] [faketime] [dnsperf]   (default: all but the last three)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [containers] [faketime] [dnsperf]   (default: all but the last three)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -10,7 +10,7 @@
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
-# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
+# MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, keepalived, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
 # Their services are not started, but Debian enables them for the next boot. The tests do not use them, so you may disable them with systemctl.
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
 # mysql-8 is MySQL 8.0 and 8.4 (or HA_MYSQLD_80 and HA_MYSQLD_84), from conda-forge into .../mysql-8.0 and .../mysql-8.4. It needs micromamba;
@@ -396,6 +396,10 @@ install_nginx() {
   on_path nginx >/dev/null || fail "no nginx on the PATH after installing the package nginx."
 }
 
+install_keepalived() {
+  on_path keepalived >/dev/null || apt_install keepalived
+}
+
 # Four programs in two packages: Prometheus, promtool, Alertmanager and amtool.
 install_prometheus() {
   local program missing=()
@@ -523,11 +527,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy nginx consul prometheus browser systemd clients node
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | nginx | consul | prometheus | browser | systemd | clients | node | containers | faketime | dnsperf) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, nginx, consul, prometheus, browser, systemd, clients, node, containers, faketime or dnsperf)." ;;
+    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | containers | faketime | dnsperf) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, containers, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do

@@ -356,7 +356,8 @@ public record MemberReport(
                 newUsage,
                 problems,
                 eligibility,
-                preparation);
+                preparation,
+                virtualIps);
     }
 
     /** A copy with other problems. */
