@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [containers] [faketime] [dnsperf]   (default: all but the last three)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [containers] [faketime] [dnsperf]   (default: all but the last three)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -10,6 +10,7 @@
 #   ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/mysql, .../redis-newest, .../elasticsearch, .../rocketmq
 # The first two come from Debian's unstable suite, through the mirror that this machine's apt already uses (or HA_DEBIAN_MIRROR),
 # Elasticsearch and RocketMQ from Maven Central, through the machine's Maven. Elasticsearch is Elastic's test build, without the licensed features.
+# middleware is ZooKeeper, Kafka, gRPC and Dubbo, also from Maven Central, into .../zookeeper, .../kafka, .../grpc and .../dubbo.
 # MariaDB, PostgreSQL, Redis, BIND, Knot, PowerDNS, HAProxy, nginx, keepalived, Prometheus and systemd-nspawn are ordinary Debian packages; so are redis-py, PyMySQL and aiosmtpd.
 # Their services are not started, but Debian enables them for the next boot. The tests do not use them, so you may disable them with systemctl.
 # ioredis comes from the npm registry into ${HA_SERVERS_DIR:-$HOME/.cache/ha-arbiter}/clients, using the installed Node.js or Debian's.
@@ -297,30 +298,41 @@ install_elasticsearch() {
     fail "$prefix is not Elasticsearch 8.0 or newer. Remove it and run this script again."
 }
 
-rocketmq=5.5.0
-install_rocketmq() {
-  local prefix=$servers_dir/rocketmq building=$servers_dir/rocketmq.building
-  if [ -e "$prefix/lib/rocketmq-broker-$rocketmq.jar" ]; then
-    say "RocketMQ: $prefix"
-    return
+# maven_jars NAME GROUP:ARTIFACT:VERSION...: downloads these jars and their dependencies into $servers_dir/name/lib.
+maven_jars() {
+  local name=$1 prefix=$servers_dir/${1,,} building=$servers_dir/${1,,}.building coordinates group artifact version dependencies= complete=yes
+  for coordinates in "${@:2}"; do
+    IFS=: read -r group artifact version <<<"$coordinates"
+    dependencies+="<dependency><groupId>$group</groupId><artifactId>$artifact</artifactId><version>$version</version></dependency>"
+    [ -e "$prefix/lib/$artifact-$version.jar" ] || complete=no
+  done
+  if [ "$complete" = no ]; then
+    command -v mvn >/dev/null || fail "no 'mvn' on the PATH, so $name cannot be downloaded. Install Maven."
+    say "$name: downloading its jars into $prefix"
+    rm -rf "$building" "$prefix"
+    mkdir -p "$building"
+    {
+      echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
+      echo "<groupId>local</groupId><artifactId>servers</artifactId><version>1</version><dependencies>$dependencies</dependencies></project>"
+    } >"$building/pom.xml"
+    (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy-dependencies \
+      -DincludeScope=runtime -DoutputDirectory="$building/lib") ||
+      fail "Maven could not download $name. Check the network and the repositories in ~/.m2/settings.xml."
+    mv "$building" "$prefix"
   fi
-  command -v mvn >/dev/null || fail "no 'mvn' on the PATH, so RocketMQ cannot be downloaded. Install Maven."
-  say "RocketMQ: downloading its jars into $prefix (102 MB)"
-  rm -rf "$building" "$prefix"
-  mkdir -p "$building"
-  {
-    echo '<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>'
-    echo '<groupId>local</groupId><artifactId>rocketmq-servers</artifactId><version>1</version><dependencies>'
-    for part in namesrv controller broker tools; do
-      echo "<dependency><groupId>org.apache.rocketmq</groupId><artifactId>rocketmq-$part</artifactId><version>$rocketmq</version></dependency>"
-    done
-    echo '</dependencies></project>'
-  } >"$building/pom.xml"
-  (cd "$building" && mvn -B -q -ntp -Dstyle.color=never org.apache.maven.plugins:maven-dependency-plugin:3.9.0:copy-dependencies \
-    -DincludeScope=runtime -DoutputDirectory="$building/lib") ||
-    fail "Maven could not download RocketMQ $rocketmq. Check the network and the repositories in ~/.m2/settings.xml."
-  mv "$building" "$prefix"
-  say "RocketMQ: $prefix"
+  say "$name: $prefix"
+}
+
+install_rocketmq() { maven_jars RocketMQ org.apache.rocketmq:rocketmq-{namesrv,controller,broker,tools}:5.5.0; }
+
+# The other servers that endpoint checks are tested against.
+install_middleware() {
+  local log=org.slf4j:slf4j-simple:2.0.17 log_api=org.slf4j:slf4j-api:2.0.17
+  maven_jars ZooKeeper org.apache.zookeeper:zookeeper:3.9.6 io.dropwizard.metrics:metrics-core:4.2.40 org.xerial.snappy:snappy-java:1.1.10.7
+  maven_jars Kafka org.apache.kafka:kafka_2.13:4.4.0 "$log" "$log_api"
+  maven_jars gRPC io.grpc:grpc-{services,netty-shaded}:1.85.1
+  # Dubbo 3.3.7 does not start without the MCP SDK, which it does not declare.
+  maven_jars Dubbo org.apache.dubbo:dubbo:3.3.4 "$log" "$log_api"
 }
 
 install_mariadb() {
@@ -527,11 +539,11 @@ fi
 trap restore_services EXIT
 
 [ "$(uname -s)" = Linux ] || fail "this is $(uname -s); the servers require Linux."
-[ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node
+[ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq middleware bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | containers | faketime | dnsperf) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, containers, faketime or dnsperf)." ;;
+    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | containers | faketime | dnsperf) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, containers, faketime or dnsperf)." ;;
   esac
 done
 for what in "$@"; do
