@@ -82,7 +82,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   simulate   Runs the arbiter's cores through N simulated histories with faults, and checks the invariants in each. With --groups,
              each history is a mass failure in a fleet of that size, with repeated leader changes and group moves.
              --from 8 --step 10 runs only the seeds with late, missing and partial probe responses.
-  fuzz       Feeds N malformed inputs (default 1,500,000) to each of eight network decoders, and prints how many were accepted. Exits
+  fuzz       Feeds N malformed inputs (default 1,500,000) to each network decoder, and prints how many were accepted. Exits
              with 1 at the first input that is neither handled nor rejected cleanly, and prints it.
   beside     Runs failover or idle alternately in another checkout (git worktree add CHECKOUT REVISION) and in this one, ROUNDS times
              each, because a machine's speed varies over minutes. Prints the outages or the agents' memory side by side.

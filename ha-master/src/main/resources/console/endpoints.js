@@ -8,7 +8,7 @@ import {count, placeholder, problems, table, timestamp} from './format.js';
 
 /** The initial settings of a new endpoint group. */
 const SAMPLE = {ttlSeconds: 5, mode: 'all', minHealthy: 1,
-  check: {kind: 'tcp', port: 80, path: '', host: '', expectedStatus: 0, expectedBody: '', verifyCertificate: false, intervalMillis: 1_000, timeoutMillis: 500, rise: 2, fall: 2},
+  check: {kind: 'tcp', port: 80, path: '', host: '', expectedStatus: 0, expectedBody: '', service: '', tls: false, verifyCertificate: false, intervalMillis: 1_000, timeoutMillis: 500, rise: 2, fall: 2},
   loads: {}, endpoints: {'web-1': {address: '192.0.2.1', site: '', weight: 1, order: 0, capacity: 0}}};
 
 /** @param {string} name @param {any} settings @param {string} title */

@@ -41,6 +41,8 @@ final class CheckCommand extends ArbiterCommand {
             ProblemCode.ENDPOINT_UNHEALTHY,
             ProblemCode.ENDPOINT_UNCHECKED,
             ProblemCode.ENDPOINT_CHECKS_DISAGREE,
+            ProblemCode.ENDPOINT_NO_LEADER,
+            ProblemCode.ENDPOINT_MEMBERS_DIFFER,
             ProblemCode.ENDPOINT_CAPACITY_EXCEEDED);
 
     @Parameters(

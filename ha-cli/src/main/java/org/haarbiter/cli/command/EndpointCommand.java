@@ -79,6 +79,8 @@ final class EndpointCommand extends ParentCommand {
             description = "Shows one endpoint group in detail. Lists each endpoint with its DNS status, each master's"
                     + " check result, and its share of the traffic.")
     static final class Show extends ArbiterCommand {
+        private static final List<String> GENERIC_KINDS = List.of("tcp", "tls", "http", "https");
+
         @Parameters(paramLabel = "NAME", description = NAME)
         private String name = "";
 
@@ -125,6 +127,13 @@ final class EndpointCommand extends ParentCommand {
                                 + checkResult.detail());
                     }
                 }
+                if (!GENERIC_KINDS.contains(settings.check().kind())) {
+                    // A protocol check reports the server's role.
+                    endpoint.checkResults().stream()
+                            .filter(checkResult -> checkResult.result().equals("healthy"))
+                            .findFirst()
+                            .ifPresent(checkResult -> out().println(endpoint.name() + ": " + checkResult.detail()));
+                }
             }
             if (view.shares().size() > 1) {
                 out().println();
@@ -155,7 +164,10 @@ final class EndpointCommand extends ParentCommand {
     private static String describe(EndpointGroupSpec.Check check) {
         String kind = check.kind().toUpperCase(Locale.ROOT) + " port " + check.port();
         if (check.path().isEmpty()) {
-            return kind + (check.host().isEmpty() ? "" : ", host " + check.host());
+            return kind
+                    + (check.tls() ? " with TLS" : "")
+                    + (check.host().isEmpty() ? "" : ", host " + check.host())
+                    + (check.service().isEmpty() ? "" : ", service " + check.service());
         }
         return kind + " " + check.path() + (check.host().isEmpty() ? "" : ", host " + check.host()) + ", status "
                 + (check.expectedStatus() == 0 ? "200 to 399" : check.expectedStatus())

@@ -34,7 +34,14 @@ final class EndpointFile {
         TCP,
         HTTP,
         HTTPS,
-        TLS
+        TLS,
+        ZOOKEEPER,
+        KAFKA,
+        KAFKA_CONTROLLER,
+        ROCKETMQ_NAMESERVER,
+        ROCKETMQ_BROKER,
+        ROCKETMQ_CONTROLLER,
+        GRPC
     }
 
     private enum Certificate {
@@ -83,16 +90,20 @@ final class EndpointFile {
     private static EndpointGroupSpec.Check check(SettingsSection section) {
         CheckKind kind = section.oneOf("kind", CheckKind.class);
         boolean isHttp = kind == CheckKind.HTTP || kind == CheckKind.HTTPS;
+        boolean isProtocol = !isHttp && kind != CheckKind.TCP && kind != CheckKind.TLS;
+        boolean tls = isProtocol && section.flag("tls", false);
+        boolean usesTls = tls || kind == CheckKind.TLS || kind == CheckKind.HTTPS;
         int interval = section.intAt("interval-millis", DEFAULT_INTERVAL_MILLIS, 200, MAX_INTERVAL_MILLIS);
         return new EndpointGroupSpec.Check(
                 kebab(kind),
                 section.intAt("port", 1, 65_535),
                 isHttp ? section.string("path", "/") : "",
-                kind == CheckKind.TCP ? "" : optional(section, "host"),
+                usesTls || isHttp || kind == CheckKind.GRPC ? optional(section, "host") : "",
                 isHttp && section.has("expected-status") ? section.intAt("expected-status", 100, 599) : 0,
                 isHttp ? optional(section, "expected-body") : "",
-                (kind == CheckKind.TLS || kind == CheckKind.HTTPS)
-                        && section.oneOf("certificate", Certificate.ANY) == Certificate.TRUSTED,
+                kind == CheckKind.GRPC ? optional(section, "service") : "",
+                tls,
+                usesTls && section.oneOf("certificate", Certificate.ANY) == Certificate.TRUSTED,
                 interval,
                 section.intAt("timeout-millis", Math.min(DEFAULT_TIMEOUT_MILLIS, interval), 50, interval),
                 section.intAt("rise", DEFAULT_RISE, 1, MAX_COUNT),

@@ -24,6 +24,7 @@ import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.assertj.core.api.InstanceOfAssertFactories;
 import org.haarbiter.cli.CliEnvironment;
 import org.haarbiter.cli.ExitCode;
@@ -927,6 +928,27 @@ class HactlTest {
         HactlResult removed = hactl("endpoint", "show", "web");
         assertThat(removed.code()).isEqualTo(5);
         assertThat(removed.err()).contains("no endpoint group 'web' (there is none)");
+    }
+
+    @Test
+    void acceptsEveryEndpointSample() throws IOException {
+        try (Stream<Path> files = Files.list(Path.of("..", "conf", "endpoints"))) {
+            assertThat(files.toList()).isNotEmpty().allSatisfy(file -> {
+                HactlResult set = hactl("endpoint", "set", "sample", "--file=" + file, REASON);
+                assertThat(set.code()).as(set.err()).isZero();
+            });
+        }
+    }
+
+    @Test
+    void rejectsSettingsThatAProtocolCheckDoesNotUse() throws IOException {
+        HactlResult errors = hactl("endpoint", "set", "web", endpointFile("""
+                        check: {kind: kafka-controller, port: 9093, service: a, certificate: trusted}
+                        endpoints: {a: {address: 10.1.0.1}}
+                        """), REASON);
+        assertThat(errors.code()).isEqualTo(2);
+        assertThat(errors.err()).contains("check.service", "check.certificate");
+        assertThat(hactl("endpoint", "list").out()).contains("No endpoint groups");
     }
 
     @Test

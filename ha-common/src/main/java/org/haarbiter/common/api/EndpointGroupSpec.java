@@ -37,15 +37,19 @@ public record EndpointGroupSpec(
     /**
      * How the masters probe an endpoint.
      *
-     * @param kind {@code tcp}, {@code http}, {@code https} or {@code tls}
+     * @param kind {@code tcp}, {@code http}, {@code https} or {@code tls}; or a protocol check: {@code zookeeper},
+     *     {@code kafka}, {@code kafka-controller}, {@code rocketmq-nameserver}, {@code rocketmq-broker},
+     *     {@code rocketmq-controller} or {@code grpc}
      * @param port 1 to 65535
      * @param path for HTTP and HTTPS, the request path; otherwise empty
      * @param host the Host header and TLS server name; empty to use the address
      * @param expectedStatus for HTTP and HTTPS, 100 to 599; 0 for any from 200 to 399
      * @param expectedBody for HTTP and HTTPS, a string that must occur in the first 64 kB of the response; empty for
      *     any
-     * @param verifyCertificate for HTTPS and TLS, whether the certificate must be issued for {@code host} by a CA that
-     *     the masters trust
+     * @param service for gRPC, the service whose health is requested; empty for the whole server
+     * @param tls for protocol checks, whether to connect with TLS
+     * @param verifyCertificate for checks that use TLS, whether the certificate must be issued for {@code host} by a CA
+     *     that the masters trust
      * @param intervalMillis 200 to 3600000
      * @param timeoutMillis the timeout of the whole check, 50 to the interval
      * @param rise the consecutive successes that mark the endpoint healthy, 1 to 100
@@ -59,6 +63,8 @@ public record EndpointGroupSpec(
             String host,
             int expectedStatus,
             String expectedBody,
+            String service,
+            boolean tls,
             boolean verifyCertificate,
             int intervalMillis,
             int timeoutMillis,

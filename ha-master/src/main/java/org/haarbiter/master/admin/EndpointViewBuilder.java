@@ -83,6 +83,9 @@ final class EndpointViewBuilder {
         problems.addAll(weights.capacityProblems());
         if (arbiter.isLeader()) {
             problems.addAll(checkerProblems());
+            if (group.check().kind().isProtocol()) {
+                problems.addAll(EndpointClusterProblems.of(group, name -> arbiter.checkResults(group, name, nowNanos)));
+            }
         }
         if (arbiter.state().fleetPause() != null) {
             problems.add(Remedy.run("To end the pause", "resume --fleet")

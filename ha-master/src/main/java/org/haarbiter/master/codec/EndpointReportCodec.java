@@ -2,6 +2,7 @@ package org.haarbiter.master.codec;
 
 import java.util.TreeMap;
 import org.haarbiter.common.protocol.EndpointCheckResultMessage;
+import org.haarbiter.common.protocol.EndpointClusterViewMessage;
 import org.haarbiter.common.protocol.EndpointGroupMessage;
 import org.haarbiter.common.protocol.EndpointsResponse;
 import org.haarbiter.master.core.observed.EndpointReport;
@@ -16,14 +17,24 @@ public final class EndpointReportCodec {
         report.groups().forEach((name, group) -> {
             EndpointGroupMessage.Builder message =
                     EndpointGroupMessage.newBuilder().setGroup(name).setSetIndex(group.setIndex());
-            group.results()
-                    .forEach((endpoint, result) -> message.addResults(EndpointCheckResultMessage.newBuilder()
-                            .setEndpoint(endpoint)
-                            .setHealthy(result.healthy())
-                            .setDetail(result.detail())));
+            group.results().forEach((endpoint, result) -> message.addResults(toMessage(endpoint, result)));
             response.addGroups(message);
         });
         return response.build();
+    }
+
+    private static EndpointCheckResultMessage toMessage(String endpoint, EndpointReport.CheckResult result) {
+        EndpointCheckResultMessage.Builder message = EndpointCheckResultMessage.newBuilder()
+                .setEndpoint(endpoint)
+                .setHealthy(result.healthy())
+                .setDetail(result.detail());
+        EndpointReport.ClusterView cluster = result.cluster();
+        if (cluster != null) {
+            message.setCluster(EndpointClusterViewMessage.newBuilder()
+                    .setLeader(cluster.leader())
+                    .setMembers(cluster.members()));
+        }
+        return message.build();
     }
 
     /** Decodes the report in a response. */
@@ -32,8 +43,14 @@ public final class EndpointReportCodec {
         for (EndpointGroupMessage group : response.getGroupsList()) {
             TreeMap<String, EndpointReport.CheckResult> results = new TreeMap<>();
             for (EndpointCheckResultMessage result : group.getResultsList()) {
+                EndpointReport.ClusterView cluster = result.hasCluster()
+                        ? new EndpointReport.ClusterView(
+                                result.getCluster().getLeader(),
+                                result.getCluster().getMembers())
+                        : null;
                 results.put(
-                        result.getEndpoint(), new EndpointReport.CheckResult(result.getHealthy(), result.getDetail()));
+                        result.getEndpoint(),
+                        new EndpointReport.CheckResult(result.getHealthy(), result.getDetail(), cluster));
             }
             groups.put(group.getGroup(), new EndpointReport.GroupResults(group.getSetIndex(), results));
         }

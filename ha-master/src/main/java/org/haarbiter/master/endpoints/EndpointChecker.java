@@ -131,6 +131,10 @@ public final class EndpointChecker implements AutoCloseable {
         private long startedNanos;
         private long lastResultNanos;
         private String detail = "";
+        private EndpointReport.ClusterView cluster = EndpointReport.ClusterView.NONE;
+        /** The number of consecutive checks that found {@link #cluster}, up to {@code fall}. */
+        private int clusterCount;
+
         private boolean cancelled;
         private @Nullable ScheduledFuture<?> nextProbe;
         private @Nullable EndpointProbe probe;
@@ -206,6 +210,8 @@ public final class EndpointChecker implements AutoCloseable {
             riseFall.recordResult(outcome.result() == EndpointProbe.Result.SUCCESS);
             lastResultNanos = ticker.nanos();
             detail = outcome.detail();
+            clusterCount = outcome.cluster().equals(cluster) ? Math.min(clusterCount + 1, check.fall()) : 1;
+            cluster = outcome.cluster();
             if (before == null || !before.equals(riseFall.healthy())) {
                 LOG.info(
                         "endpoint {} of {} ({} at {}) is {}: {}",
@@ -230,7 +236,9 @@ public final class EndpointChecker implements AutoCloseable {
                     riseFall.consecutiveOpposite() == 0
                             ? detail
                             : detail + " (" + riseFall.consecutiveOpposite() + " of "
-                                    + (healthy ? check.fall() : check.rise()) + " in a row)");
+                                    + (healthy ? check.fall() : check.rise()) + " in a row)",
+                    // Endpoints are checked at different moments, so a change would look like a disagreement at first.
+                    check.kind().isProtocol() && clusterCount == check.fall() ? cluster : null);
         }
     }
 }

@@ -5,6 +5,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
@@ -36,6 +37,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLParameters;
 import org.haarbiter.common.time.Ticker;
+import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +50,7 @@ final class EndpointProbe {
     private static final int MAX_LINE_BYTES = 4 * 1024;
     private static final int MAX_DETAIL_LENGTH = 160;
     private static final int CLOSE_NOTIFY_MILLIS = 100;
+    private static final String TAIL = "tail";
     private static final int HTTP_PORT = 80;
     private static final int HTTPS_PORT = 443;
 
@@ -61,8 +64,16 @@ final class EndpointProbe {
         UNKNOWN
     }
 
-    /** The result of a check, with details for operators. */
-    record Outcome(Result result, String detail) {}
+    /** The result of a check, with details for operators, and what the endpoint reports about its cluster. */
+    record Outcome(Result result, String detail, ClusterView cluster) {
+        static Outcome success(String detail, ClusterView cluster) {
+            return new Outcome(Result.SUCCESS, detail, cluster);
+        }
+
+        static Outcome failure(String detail) {
+            return new Outcome(Result.FAILURE, detail, ClusterView.NONE);
+        }
+    }
 
     private final EventLoop loop;
     private final TlsClientContexts tls;
@@ -103,7 +114,7 @@ final class EndpointProbe {
      * @throws IllegalStateException if TLS is unavailable on this master; no connection is opened then
      */
     void start() {
-        SslContext context = check.kind().usesTls() ? tls.context(check.verifyCertificate()) : null;
+        SslContext context = check.usesTls() ? tls.context(check.verifyCertificate()) : null;
         deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis());
         timeoutTask = loop.schedule(this::onTimeout, check.timeoutMillis(), TimeUnit.MILLISECONDS);
         ChannelFuture connecting = new Bootstrap()
@@ -125,7 +136,7 @@ final class EndpointProbe {
                 onFailure(connected.cause());
             } else if (check.kind() == EndpointCheck.Kind.TCP) {
                 finish(Result.SUCCESS, "connected");
-            } else if (check.kind() == EndpointCheck.Kind.HTTP) {
+            } else if (!check.usesTls()) {
                 sendRequest(connecting.channel());
             } else {
                 step = "TLS handshake";
@@ -157,7 +168,7 @@ final class EndpointProbe {
                             false))
                     .addLast(new ResponseHandler());
         }
-        socket.pipeline().addLast(new TailHandler());
+        socket.pipeline().addLast(TAIL, new TailHandler());
     }
 
     private SslHandler newSslHandler(SocketChannel socket, SslContext context) {
@@ -166,6 +177,9 @@ final class EndpointProbe {
         SSLParameters parameters = handler.engine().getSSLParameters();
         // Host name verification is meaningless without a trusted CA.
         parameters.setEndpointIdentificationAlgorithm(check.verifyCertificate() ? "HTTPS" : "");
+        if (check.kind() == EndpointCheck.Kind.GRPC) {
+            parameters.setApplicationProtocols(new String[] {"h2"});
+        }
         handler.engine().setSSLParameters(parameters);
         // timeoutTask covers all steps together. Do not wait long for close_notify.
         handler.setHandshakeTimeoutMillis(0);
@@ -174,6 +188,15 @@ final class EndpointProbe {
     }
 
     private void sendRequest(Channel connection) {
+        if (check.kind().isProtocol()) {
+            step = "waiting for a " + check.kind().label() + " response";
+            if (!finished) {
+                for (ChannelHandler handler : ProtocolCheck.handlers(check, hostHeader(), this::finish)) {
+                    connection.pipeline().addBefore(TAIL, null, handler);
+                }
+            }
+            return;
+        }
         step = "waiting for a response to GET " + check.path();
         DefaultFullHttpRequest request =
                 new DefaultFullHttpRequest(HttpVersion.HTTP_1_1, HttpMethod.GET, check.path(), Unpooled.EMPTY_BUFFER);
@@ -192,7 +215,7 @@ final class EndpointProbe {
     private String hostHeader() {
         String literal = address.indexOf(':') < 0 ? address : "[" + address + "]";
         String host = check.host().isEmpty() ? literal : check.host();
-        int defaultPort = check.kind() == EndpointCheck.Kind.HTTPS ? HTTPS_PORT : HTTP_PORT;
+        int defaultPort = check.usesTls() ? HTTPS_PORT : HTTP_PORT;
         return check.port() == defaultPort ? host : host + ":" + check.port();
     }
 
@@ -225,6 +248,10 @@ final class EndpointProbe {
     }
 
     private void finish(Result result, String detail) {
+        finish(new Outcome(result, detail, ClusterView.NONE));
+    }
+
+    private void finish(Outcome raw) {
         if (finished) {
             return;
         }
@@ -232,10 +259,11 @@ final class EndpointProbe {
         if (timeoutTask != null) {
             timeoutTask.cancel(false);
         }
-        String cleaned = detail.strip().replaceAll("\\p{Cntrl}+", " ");
+        String cleaned = raw.detail().strip().replaceAll("[\\p{Cc}\\p{Cf}]+", " ");
         Outcome outcome = new Outcome(
-                result,
-                cleaned.length() <= MAX_DETAIL_LENGTH ? cleaned : cleaned.substring(0, MAX_DETAIL_LENGTH - 3) + "...");
+                raw.result(),
+                cleaned.length() <= MAX_DETAIL_LENGTH ? cleaned : cleaned.substring(0, MAX_DETAIL_LENGTH - 3) + "...",
+                raw.cluster());
         Channel openChannel = channel;
         if (openChannel == null) {
             onDone.accept(outcome);

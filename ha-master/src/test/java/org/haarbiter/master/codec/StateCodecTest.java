@@ -58,7 +58,7 @@ import org.junit.jupiter.api.Test;
 
 class StateCodecTest {
     /** The index of {@link DnsEntries.EndpointGroupSet} in the entry list. */
-    private static final int ENDPOINTS_SET_INDEX = 22;
+    private static final int ENDPOINTS_SET_INDEX = 23;
 
     private final StateCodec codec = new StateCodec();
 
@@ -70,7 +70,7 @@ class StateCodecTest {
         return new Member(name, "north", new HostPort("10.0.0." + lastOctet, 3306), "id-" + name, true, status, null);
     }
 
-    private static EndpointGroup endpoints() {
+    private static EndpointGroup endpoints(EndpointCheck check) {
         CheckedEndpoint.State unchecked =
                 new CheckedEndpoint.State(CheckedEndpoint.Health.UNCHECKED, "", 0, false, null);
         return new EndpointGroup(
@@ -78,8 +78,7 @@ class StateCodecTest {
                 10,
                 EndpointGroup.Mode.FIRST,
                 1,
-                new EndpointCheck(
-                        EndpointCheck.Kind.HTTPS, 443, "/up", "web.example", 204, "ok", true, 2_000, 500, 2, 3),
+                check,
                 new TreeMap<>(Map.of("", 100L, "north", 200L)),
                 0,
                 0,
@@ -167,7 +166,8 @@ class StateCodecTest {
                 new DnsEntries.RecordsSet(
                         new StaticRecords("mail", "A", "north", 60, List.of("10.0.0.9", "10.0.0.10")), "me", "new", 5),
                 new DnsEntries.RecordsSet(new StaticRecords("mail", "A", "north", 0, List.of()), "me", "old", 5),
-                new DnsEntries.EndpointGroupSet(endpoints(), "me", "new", 5),
+                new DnsEntries.EndpointGroupSet(endpoints(new EndpointCheck(EndpointCheck.Kind.GRPC, 443, "", "", 0, "", "shop.Cart", true, false, 2_000, 500, 2, 3)), "me", "new", 5),
+                new DnsEntries.EndpointGroupSet(endpoints(new EndpointCheck(EndpointCheck.Kind.HTTPS, 443, "/up", "web.example", 204, "ok", "", false, true, 2_000, 500, 2, 3)), "me", "new", 5),
                 new DnsEntries.EndpointHealthChanged(
                         new TreeMap<>(Map.of(
                                 "web",

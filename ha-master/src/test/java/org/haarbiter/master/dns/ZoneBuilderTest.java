@@ -188,7 +188,7 @@ class ZoneBuilderTest {
                 5,
                 EndpointGroup.Mode.ALL,
                 1,
-                new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", false, 1_000, 500, 2, 2),
+                new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 2),
                 new TreeMap<>(),
                 0,
                 0,

@@ -71,7 +71,19 @@ class EndpointCheckerTest {
 
     private static EndpointCheck check(Kind kind, int port) {
         return new EndpointCheck(
-                kind, port, kind.isHttp() ? "/up" : "", "", 0, "", false, TIMEOUT_MILLIS, TIMEOUT_MILLIS, 2, 2);
+                kind,
+                port,
+                kind.isHttp() ? "/up" : "",
+                "",
+                0,
+                "",
+                "",
+                false,
+                false,
+                TIMEOUT_MILLIS,
+                TIMEOUT_MILLIS,
+                2,
+                2);
     }
 
     private static EndpointCheck expecting(EndpointCheck check, int status, String body) {
@@ -82,6 +94,8 @@ class EndpointCheckerTest {
                 check.host(),
                 status,
                 body,
+                check.service(),
+                check.tls(),
                 check.verifyCertificate(),
                 check.intervalMillis(),
                 check.timeoutMillis(),
@@ -97,6 +111,8 @@ class EndpointCheckerTest {
                 host,
                 check.expectedStatus(),
                 check.expectedBody(),
+                check.service(),
+                check.tls(),
                 trusted,
                 check.intervalMillis(),
                 check.timeoutMillis(),
@@ -141,6 +157,8 @@ class EndpointCheckerTest {
                 check.host(),
                 check.expectedStatus(),
                 check.expectedBody(),
+                check.service(),
+                check.tls(),
                 check.verifyCertificate(),
                 GRACE_MILLIS,
                 GRACE_MILLIS,
@@ -221,6 +239,18 @@ class EndpointCheckerTest {
     }
 
     // TCP
+
+    @Test
+    void clusterViewIsReportedOnlyAfterFallEqualResponses() throws IOException {
+        int port = startServer(socket -> {
+            socket.getOutputStream().write(ProtocolResponses.kafkaMetadata(1));
+            drainUntilClosed(socket);
+        });
+        assertThat(runCheck(check(Kind.KAFKA, port))).isEqualTo(new EndpointReport.CheckResult(true, "lists brokers 1 of cluster c"));
+        configure(check(Kind.KAFKA, port), 2);
+        EndpointReport.ClusterView view = new EndpointReport.ClusterView(false, "brokers 1 of cluster c");
+        await(() -> new EndpointReport.CheckResult(true, "lists brokers 1 of cluster c", view).equals(latestResult()));
+    }
 
     @Test
     void tcpCheckPassesOnOpenPort() throws IOException {

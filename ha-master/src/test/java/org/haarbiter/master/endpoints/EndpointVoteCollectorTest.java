@@ -83,7 +83,7 @@ class EndpointVoteCollectorTest {
                 5,
                 EndpointGroup.Mode.ALL,
                 1,
-                new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", false, 1_000, 500, 2, 3),
+                new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 3),
                 new TreeMap<>(),
                 0,
                 0,

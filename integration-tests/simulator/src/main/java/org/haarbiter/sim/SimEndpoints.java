@@ -22,7 +22,7 @@ final class SimEndpoints {
     private static final String GROUP = "web";
     private static final int INTERVAL_MILLIS = 300;
     private static final EndpointCheck CHECK =
-            new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", false, INTERVAL_MILLIS, 200, 2, 2);
+            new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, INTERVAL_MILLIS, 200, 2, 2);
 
     /** The time without a probe after which a master no longer reports on an endpoint. */
     private static final long STALE_NANOS = 3L * INTERVAL_MILLIS * 1_000_000;

@@ -211,7 +211,7 @@ class AdminApiTest {
                 {"command": "set-endpoints", "group": "shop", "reason": "test", "endpoints": {
                   "ttlSeconds": 5, "mode": "all", "minHealthy": 1, "loads": {},
                   "check": {"kind": "tcp", "port": 1, "path": "", "host": "", "expectedStatus": 0, "expectedBody": "",
-                    "verifyCertificate": false, "intervalMillis": 5000, "timeoutMillis": 500, "rise": 2, "fall": 2},
+                    "service":"","tls":false,"verifyCertificate": false, "intervalMillis": 5000, "timeoutMillis": 500, "rise": 2, "fall": 2},
                   "endpoints": {"a": {"address": "127.0.0.1", "site": "", "weight": 1, "order": 0, "capacity": 0}}}}""", """
                 {"command": "set-traffic-class", "group": "orders", "reason": "test",
                   "trafficClass": {"name": "batch", "target": "replicas"}}""", """

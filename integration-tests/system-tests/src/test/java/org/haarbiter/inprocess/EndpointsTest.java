@@ -91,7 +91,8 @@ class EndpointsTest {
                 5,
                 EndpointGroup.Mode.ALL,
                 1,
-                new EndpointCheck(EndpointCheck.Kind.HTTP, port, "/up", "", 200, "ok", false, 500, 400, 2, 2),
+                new EndpointCheck(
+                        EndpointCheck.Kind.HTTP, port, "/up", "", 200, "ok", "", false, false, 500, 400, 2, 2),
                 new TreeMap<>(),
                 0,
                 0,

@@ -316,11 +316,16 @@ final class MemoryArbiter implements AutoCloseable {
 
     /** The value of a master's problem metric for this code and severity; 0 if there is no such series. */
     double problemCount(String master, ProblemCode code, String severity) {
+        return problemCount(master, GROUP, code, severity);
+    }
+
+    /** The same for another group, which is empty for the problems of masters, sites and endpoint groups. */
+    double problemCount(String master, String group, ProblemCode code, String severity) {
         CollectorRegistry registry = registries.get(master);
         Double count = registry == null
                 ? null
                 : registry.getSampleValue("ha_problems", new String[] {"group", "code", "severity"}, new String[] {
-                    GROUP, code.name(), severity
+                    group, code.name(), severity
                 });
         return count == null ? 0 : count;
     }

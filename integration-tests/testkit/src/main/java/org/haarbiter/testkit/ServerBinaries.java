@@ -170,9 +170,14 @@ public final class ServerBinaries {
 
     /** The directory with the jars of RocketMQ's servers. */
     public static Path rocketMq() {
-        Path libraries = directory().resolve("rocketmq/lib");
+        return jars("rocketmq");
+    }
+
+    /** The directory with the jars of rocketmq, zookeeper, kafka, grpc or dubbo. */
+    public static Path jars(String software) {
+        Path libraries = directory().resolve(software + "/lib");
         if (!Files.isDirectory(libraries)) {
-            throw new IllegalStateException("no " + libraries + ". Run scripts/install-servers.sh rocketmq");
+            throw new IllegalStateException("no " + libraries + ". Run scripts/install-servers.sh rocketmq middleware");
         }
         return libraries;
     }

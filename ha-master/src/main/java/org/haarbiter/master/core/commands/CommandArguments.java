@@ -178,6 +178,8 @@ public final class CommandArguments {
                 checkSpec.host(),
                 checkSpec.expectedStatus(),
                 checkSpec.expectedBody(),
+                checkSpec.service(),
+                checkSpec.tls(),
                 checkSpec.verifyCertificate(),
                 checkSpec.intervalMillis(),
                 checkSpec.timeoutMillis(),
@@ -232,6 +234,8 @@ public final class CommandArguments {
                         check.host(),
                         check.expectedStatus(),
                         check.expectedBody(),
+                        check.service(),
+                        check.tls(),
                         check.verifyCertificate(),
                         check.intervalMillis(),
                         check.timeoutMillis(),
@@ -274,6 +278,9 @@ public final class CommandArguments {
     }
 
     private static String label(Enum<?> constant) {
+        if (constant instanceof EndpointCheck.Kind kind) {
+            return kind.label();
+        }
         return constant instanceof SitePolicy policy
                 ? policy.label()
                 : constant.name().toLowerCase(Locale.ROOT);

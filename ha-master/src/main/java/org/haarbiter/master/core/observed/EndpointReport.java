@@ -5,6 +5,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One master's health check results. Immutable.
@@ -38,6 +39,28 @@ public record EndpointReport(SortedMap<String, GroupResults> groups) {
      *
      * @param healthy whether the endpoint can be used
      * @param detail the result of the last check, for operators
+     * @param cluster what the last {@link EndpointCheck#fall} checks all found; null if they differ, or if the kind of
+     *     check learns nothing about a cluster
      */
-    public record CheckResult(boolean healthy, String detail) {}
+    public record CheckResult(
+            boolean healthy, String detail, @Nullable ClusterView cluster) {
+        /** A result without a view of the cluster. */
+        public CheckResult(boolean healthy, String detail) {
+            this(healthy, detail, null);
+        }
+    }
+
+    /**
+     * What a server reports about the cluster that it belongs to. It causes problems, and never affects DNS.
+     *
+     * @param leader whether the server is its cluster's leader or primary
+     * @param members the cluster's members, as text that is equal for servers that agree; empty if it reports none
+     */
+    public record ClusterView(boolean leader, String members) {
+        /** The view of a server that does not lead and lists no members, or that fails its check. */
+        public static final ClusterView NONE = new ClusterView(false, "");
+
+        /** The view of a leader that lists no members. */
+        public static final ClusterView LEADER = new ClusterView(true, "");
+    }
 }

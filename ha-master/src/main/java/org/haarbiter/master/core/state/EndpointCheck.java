@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.state;
 
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  * @param expectedStatus the HTTP response status, 100 to 599; 0 for any from 200 to 399
  * @param expectedBody the text that must occur in the first {@link #BODY_LIMIT_BYTES} of the HTTP response; empty for
  *     any body
+ * @param service the service whose health {@link Kind#GRPC} requests; empty for the whole server, and for other kinds
+ * @param tls whether a {@linkplain Kind#isProtocol protocol check} connects with TLS; false for other kinds
  * @param verifyCertificate whether the server certificate must be issued by a CA that the master trusts, and match
  *     {@code host}
  * @param intervalMillis the time between two checks of an endpoint, with 10% jitter
@@ -26,6 +29,8 @@ public record EndpointCheck(
         String host,
         int expectedStatus,
         String expectedBody,
+        String service,
+        boolean tls,
         boolean verifyCertificate,
         int intervalMillis,
         int timeoutMillis,
@@ -41,6 +46,7 @@ public record EndpointCheck(
     private static final int MAX_COUNT = 100;
     private static final int MAX_TEXT_LENGTH = 1_000;
     private static final String PATH_PATTERN = "/[!-~]*";
+    private static final String SERVICE_PATTERN = "[!-~]{1," + MAX_TEXT_LENGTH + "}";
     private static final String HOST_PATTERN = "[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?";
 
     /** The operation that has to succeed. */
@@ -52,17 +58,49 @@ public record EndpointCheck(
         /** A request over TLS gets the expected response. */
         HTTPS,
         /** A TLS handshake is completed. */
-        TLS;
+        TLS,
+        /** A ZooKeeper server is part of a quorum, or standalone. */
+        ZOOKEEPER,
+        /** A Kafka broker lists the brokers of its cluster. */
+        KAFKA,
+        /** A KRaft controller reports whether it is the active one. */
+        KAFKA_CONTROLLER,
+        /** A RocketMQ name server lists its brokers. */
+        ROCKETMQ_NAMESERVER,
+        /** A RocketMQ broker reports whether it is the primary. */
+        ROCKETMQ_BROKER,
+        /** A RocketMQ controller knows the leader of its quorum. */
+        ROCKETMQ_CONTROLLER,
+        /** The standard gRPC health service reports SERVING. */
+        GRPC;
+
+        /** The name in files and in the API, such as {@code kafka-controller}. */
+        public String label() {
+            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
 
         /** True if the check requests a path. */
         public boolean isHttp() {
             return this == HTTP || this == HTTPS;
         }
 
-        /** True if the check begins with a TLS handshake. */
-        public boolean usesTls() {
-            return this == HTTPS || this == TLS;
+        /** True if the check speaks the protocol of a particular server. */
+        public boolean isProtocol() {
+            return this != TCP && this != TLS && !isHttp();
         }
+
+        /**
+         * True if a server that does not lead passes the check whether or not its cluster has a leader. Only the results
+         * of all servers together then show that there is none.
+         */
+        public boolean passesWithoutLeader() {
+            return this == KAFKA_CONTROLLER || this == ROCKETMQ_BROKER;
+        }
+    }
+
+    /** True if the check begins with a TLS handshake. */
+    public boolean usesTls() {
+        return tls || kind == Kind.HTTPS || kind == Kind.TLS;
     }
 
     /** The reason why this check is invalid, as a sentence with the setting and its value; null if it is valid. */
@@ -89,16 +127,27 @@ public record EndpointCheck(
                     + (kind.isHttp() ? "must be at most " + MAX_TEXT_LENGTH : "only for HTTP or HTTPS checks")
                     + ")";
         }
-        if (!host.isEmpty() && (kind == Kind.TCP || !host.matches(HOST_PATTERN))) {
-            return "host: '" + host + "' ("
-                    + (kind == Kind.TCP ? "not used by TCP checks" : "must be a host name, without a port")
+        if (!service.isEmpty() && (kind != Kind.GRPC || !service.matches(SERVICE_PATTERN))) {
+            return "service: '" + service + "' ("
+                    + (kind == Kind.GRPC
+                            ? "must be at most " + MAX_TEXT_LENGTH + " ASCII characters, without spaces"
+                            : "only for gRPC checks")
                     + ")";
         }
-        if (verifyCertificate && (!kind.usesTls() || host.isEmpty())) {
+        if (tls && !kind.isProtocol()) {
+            return "tls: true (only for protocol checks; use the kind tls or https instead)";
+        }
+        boolean usesHost = usesTls() || kind.isHttp() || kind == Kind.GRPC;
+        if (!host.isEmpty() && (!usesHost || !host.matches(HOST_PATTERN))) {
+            return "host: '" + host + "' ("
+                    + (usesHost ? "must be a host name, without a port" : "only for checks that use HTTP, gRPC or TLS")
+                    + ")";
+        }
+        if (verifyCertificate && (!usesTls() || host.isEmpty())) {
             return "certificate: trusted ("
-                    + (kind.usesTls()
+                    + (usesTls()
                             ? "requires host, the name that the certificate must match"
-                            : "only for HTTPS or TLS checks")
+                            : "only for checks that use TLS")
                     + ")";
         }
         if (intervalMillis < MIN_INTERVAL_MILLIS || intervalMillis > MAX_INTERVAL_MILLIS) {
@@ -121,6 +170,10 @@ public record EndpointCheck(
             case TCP -> "TCP port " + port;
             case TLS ->
                 "TLS port " + port + (host.isEmpty() ? "" : ", host " + host)
+                        + (verifyCertificate ? ", certificate verified" : "");
+            case ZOOKEEPER, KAFKA, KAFKA_CONTROLLER, ROCKETMQ_NAMESERVER, ROCKETMQ_BROKER, ROCKETMQ_CONTROLLER, GRPC ->
+                kind.label().toUpperCase(Locale.ROOT) + " port " + port + (tls ? " with TLS" : "")
+                        + (host.isEmpty() ? "" : ", host " + host) + (service.isEmpty() ? "" : ", service " + service)
                         + (verifyCertificate ? ", certificate verified" : "");
             case HTTP, HTTPS ->
                 kind + " port " + port + " " + path + (host.isEmpty() ? "" : ", host " + host) + ", status "

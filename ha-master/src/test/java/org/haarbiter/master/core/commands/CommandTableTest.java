@@ -23,7 +23,7 @@ class CommandTableTest {
             "trafficClass", "{\"name\":\"reports\",\"target\":\"replicas\",\"pins\":[],\"fallback\":\"\"}",
             "endpoints",
                     "{\"ttlSeconds\":5,\"mode\":\"all\",\"minHealthy\":0,\"check\":{\"kind\":\"tcp\",\"port\":80,\"path\":\"\","
-                            + "\"host\":\"\",\"expectedStatus\":0,\"expectedBody\":\"\",\"verifyCertificate\":false,\"intervalMillis\":1000,"
+                            + "\"host\":\"\",\"expectedStatus\":0,\"expectedBody\":\"\",\"service\":\"\",\"tls\":false,\"verifyCertificate\":false,\"intervalMillis\":1000,"
                             + "\"timeoutMillis\":500,\"rise\":1,\"fall\":1},\"loads\":{},\"endpoints\":{\"a\":{\"address\":\"10.0.0.1\","
                             + "\"site\":\"\",\"weight\":1,\"order\":0,\"capacity\":0}}}"));
 

@@ -6,7 +6,7 @@ import java.util.TreeMap;
 /** Builds endpoint groups for tests. */
 public final class EndpointGroupFixture {
     public static final EndpointCheck CHECK =
-            new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", false, 1_000, 500, 2, 3);
+            new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 3);
 
     private EndpointGroup.Mode mode = EndpointGroup.Mode.ALL;
     private int minHealthy = 1;

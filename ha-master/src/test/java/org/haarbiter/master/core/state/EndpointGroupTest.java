@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.state.CheckedEndpoint.OverrideMode;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class EndpointGroupTest {
@@ -111,7 +112,8 @@ class EndpointGroupTest {
                         5,
                         desired.mode(),
                         1,
-                        new EndpointCheck(EndpointCheck.Kind.TCP, 80, "", "", 0, "", false, 1_000, 500, 2, 3),
+                        new EndpointCheck(
+                                EndpointCheck.Kind.TCP, 80, "", "", 0, "", "", false, false, 1_000, 500, 2, 3),
                         desired.loads(),
                         0,
                         0,
@@ -373,6 +375,26 @@ class EndpointGroupTest {
                 .startsWith("timeout-millis: 1001 (must be 50 to interval-millis, 1000");
     }
 
+    @Test
+    void protocolSettingsAreRejectedForOtherKinds() {
+        assertThat(problem(EndpointCheck.Kind.GRPC, "cart.example", "shop.Cart", true, true))
+                .isNull();
+        assertThat(problem(EndpointCheck.Kind.GRPC, "", "a b", false, false)).startsWith("service: 'a b' (must be");
+        assertThat(problem(EndpointCheck.Kind.KAFKA, "", "a", false, false))
+                .isEqualTo("service: 'a' (only for gRPC checks)");
+        assertThat(problem(EndpointCheck.Kind.TCP, "", "", true, false))
+                .startsWith("tls: true (only for protocol checks");
+        assertThat(problem(EndpointCheck.Kind.KAFKA, "k.example", "", false, false))
+                .startsWith("host: 'k.example' (only for");
+        assertThat(problem(EndpointCheck.Kind.GRPC, "k.example", "", false, true))
+                .startsWith("certificate: trusted (only for");
+    }
+
+    private static @Nullable String problem(
+            EndpointCheck.Kind kind, String host, String service, boolean tls, boolean verify) {
+        return new EndpointCheck(kind, 443, "", host, 0, "", service, tls, verify, 1_000, 500, 2, 3).problem();
+    }
+
     private static EndpointCheck check(
             EndpointCheck.Kind kind,
             String path,
@@ -381,6 +403,7 @@ class EndpointGroupTest {
             String body,
             boolean verifyCertificate,
             int timeoutMillis) {
-        return new EndpointCheck(kind, 443, path, host, status, body, verifyCertificate, 1_000, timeoutMillis, 2, 3);
+        return new EndpointCheck(
+                kind, 443, path, host, status, body, "", false, verifyCertificate, 1_000, timeoutMillis, 2, 3);
     }
 }

@@ -184,7 +184,7 @@ class ConsoleCommandsIT {
         navigate("/endpoints");
         runCommand("set-endpoints", "", "name", "web", "json", """
         {"ttlSeconds":5,"mode":"all","minHealthy":0,"loads":{},"check":{"kind":"tcp","port":%d,"path":"","host":"","expectedStatus":0,\
-        "expectedBody":"","verifyCertificate":false,"intervalMillis":2000,"timeoutMillis":1500,"rise":1,"fall":3},"endpoints":{\
+        "expectedBody":"","service":"","tls":false,"verifyCertificate":false,"intervalMillis":2000,"timeoutMillis":1500,"rise":1,"fall":3},"endpoints":{\
         "a":{"address":"127.0.0.1","site":"","weight":1,"order":0,"capacity":0},"b":{"address":"127.0.0.2","site":"","weight":1,"order":0,"capacity":0}}}""".formatted(port));
         browser.await("main", "127.0.0.2");
         for (String view : Browser.VIEWS) {
