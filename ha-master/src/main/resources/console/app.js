@@ -20,7 +20,7 @@ let loadError = '';
 function loadViews() {
   if (loading) return;
   loading = true;
-  Promise.all([import('./group.js'), import('./switch.js'), import('./switches.js'), import('./dns.js'), import('./endpoints.js'), import('./masters.js'), import('./reports.js')])
+  Promise.all([import('./group.js'), import('./switch.js'), import('./switches.js'), import('./changes.js'), import('./dns.js'), import('./endpoints.js'), import('./masters.js'), import('./reports.js')])
     .then(files => { lazyViews = Object.assign({}, ...files); }, error => { loadError = error.message; }).then(() => redraw());
 }
 
@@ -34,6 +34,7 @@ const lazy = name => (...args) => {
 const PAGES = {
   '': {name: 'Fleet', key: 'f', show: fleet},
   switches: {name: 'Switches', key: 's', show: lazy('switches')},
+  changes: {name: 'Changes', key: 'c', show: lazy('changes')},
   sites: {name: 'Sites', key: 'i', show: sites},
   dns: {name: 'DNS', key: 'd', show: lazy('dns')},
   endpoints: {name: 'Endpoints', key: 'e', show: lazy('endpoints')},
@@ -82,7 +83,9 @@ function banner(status) {
   if (leadership.leader !== status.leader) Object.assign(leadership, {sinceMillis: leadership.leader === null ? 0 : status.timestampMillis, leader: status.leader});
   if (isStale()) return noResponse(status);
   if (!status.leader) return noLeader(status);
+  const freeze = status.problems.find(problem => problem.code === 'CHANGES_FROZEN');
   return html`${status.timestampMillis - leadership.sinceMillis < NEW_LEADER_MILLIS ? html`<p class="banner info" role="status">${status.leader} has been the leader since ${timestamp(leadership.sinceMillis)} UTC.</p>` : nothing}
+    ${freeze ? html`<p class="banner info" role="status">${freeze.message} Failover is not affected. <a href="/console/changes">Changes</a></p>` : nothing}
     ${isOutdated() ? html`<p class="banner info" role="status">This master serves a different version of the console. <button @click=${() => location.reload()}>Reload</button></p>` : nothing}`;
 }
 

@@ -8,6 +8,9 @@
  * @property {string} [site]
  * @property {string} [name] of a master, a traffic class or DNS records
  * @property {number} [epoch] the group's epoch as displayed; for a note, the switch's epoch
+ * @property {number} [id] of the change to undo
+ * @property {string} [role] the role that this undo requires
+ * @property {string[]} [restores] the subject and the values that this undo changes
  * @property {Record<string, any>} [values] the initial values of the dialog's fields
  *
  * @typedef {object} Field
@@ -61,6 +64,15 @@ export const COMMANDS = {
   ack: {title: 'Acknowledge', description: "Acknowledges the group's failovers and clears the failover cooldown.", hactl: withSubject('ack')},
   note: {title: 'Add note', description: 'Records the reason as a note on this switch, under your name. Nothing else changes.',
     body: subject => ({epoch: subject.epoch}), hactl: subject => ['note', subject.group, '--switch', subject.epoch]},
+  undo: {title: 'Undo', description: 'Restores the values from before this change. The undo of a switchover is a switchover back.',
+    body: subject => ({id: subject.id}), hactl: subject => ['undo', subject.id]},
+  'mark-release': {title: 'Mark release', description: 'Adds a release marker to the changes and the audit log. Nothing else changes.',
+    fields: {name: {label: 'Name of the release'}, group: {label: 'Group (empty: all)', optional: true}},
+    body: (_, {name, group}) => ({name, group}), hactl: (_, {name, group}) => ['mark', name, ...option('--group', group)]},
+  freeze: {title: 'Freeze changes', description: 'Rejects planned changes, switchovers and drills in all groups. Failovers, undos and recovery commands still work.',
+    fields: {hours: {label: 'Duration in hours (empty: unlimited)', type: 'number', value: '24', optional: true}},
+    body: (_, {hours}) => ({durationMillis: hours * HOUR_MILLIS}), hactl: (_, {hours}) => ['freeze', ...option('--for', hours && `${hours}h`)]},
+  unfreeze: {title: 'End freeze', description: 'Allows planned changes, switchovers and drills again.', hactl: () => ['unfreeze']},
   'start-downtime': {title: 'Start downtime', description: "During the downtime, the replica is not promoted, receives no read traffic and raises no alerts.",
     fields: {hours: {label: 'Duration in hours', type: 'number', value: '1'}},
     body: (_, {hours}) => ({durationMillis: hours * HOUR_MILLIS}), hactl: (subject, {hours}) => ['downtime', subject.group, subject.member, '--for', `${hours}h`]},

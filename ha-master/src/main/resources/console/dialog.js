@@ -48,21 +48,21 @@ export function closeDialog() {
 /** Whether the command dialog is open. */
 export const isDialogOpen = () => current !== null;
 
-/** @param {string} action @param {() => void} onClick @param {string} title */
-function roleCheckedButton(action, onClick, title) {
-  const requiredRole = caller()?.requiredRoles[action];
+/** @param {string} action @param {() => void} onClick @param {string} title @param {string} [role] the role that the subject requires */
+function roleCheckedButton(action, onClick, title, role) {
+  const requiredRole = role === 'admin' && caller()?.role !== role ? role : caller()?.requiredRoles[action];
   return html`<button data-command=${action} class=${COMMANDS[action].dangerous ? 'danger' : ''} ?disabled=${!caller() || !!requiredRole || commandsDisabled()}
     @click=${onClick}>${title}${requiredRole ? html` <small>requires ${requiredRole}</small>` : nothing}</button> `;
 }
 
 /** A button that opens the dialog. @param {string} action @param {Subject} subject @param {string} [title] */
-export const button = (action, subject, title = COMMANDS[action].title) => roleCheckedButton(action, () => openDialog(action, subject), `${title} …`);
+export const button = (action, subject, title = COMMANDS[action].title) => roleCheckedButton(action, () => openDialog(action, subject), `${title} …`, subject.role);
 
 /** The button for a problem's hactl command, if the console has a dialog for it. @param {{command: string}} problem @param {number} epoch */
 export function remedyButton({command}, epoch) {
   const args = command.split(' ');
   for (const subject of [{}, {group: args[1], member: args[2]}, {site: args[2]}]) {
-    const action = ['ack', 'resume', 'end-downtime', 'fence', 'unfence', 'rebuild'].find(name => COMMANDS[name].hactl(subject, {}).filter(Boolean).join(' ') === command);
+    const action = ['ack', 'resume', 'unfreeze', 'end-downtime', 'fence', 'unfence', 'rebuild'].find(name => COMMANDS[name].hactl(subject, {}).filter(Boolean).join(' ') === command);
     if (action) return button(action, {...subject, epoch});
   }
   return nothing;
@@ -206,6 +206,7 @@ function confirmation(form, title) {
     ${site ? sitePlan(site, spec.moves ?? '') : nothing}
     <dl class="plan">
       ${preview?.message ? html`<dt>${preview.accepted ? 'Expected result' : 'Cannot run'}</dt><dd class=${preview.accepted ? '' : 'state degraded'}>${preview.message}</dd>` : nothing}
+      ${form.subject.restores ? html`<dt>Changes</dt><dd>${form.subject.restores.map(line => html`<div>${line}</div>`)}</dd>` : nothing}
       ${plan?.accepted && !form.lossAcceptedAt && (!values.to || plan.to === values.to) ? html`<dt>Data loss</dt><dd>${plan.loss}</dd>
         ${plan.warnings.map(warning => html`<dt>Warning</dt><dd class="state degraded">${warning}</dd>`)}
         <dt>Without writes</dt><dd>${plan.outage.expectedMillis == null ? plan.outage.description : `about ${duration(plan.outage.expectedMillis)}, based on earlier switches`}</dd>` : nothing}</dl>

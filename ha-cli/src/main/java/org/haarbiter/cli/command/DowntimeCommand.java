@@ -44,10 +44,7 @@ final class DowntimeCommand extends MutatingCommand {
             send(client, new AdminCommand.EndDowntime(group, member, user(), reason()));
             return ExitCode.OK;
         }
-        long durationMillis = DurationParser.parseMillis("--for", durationText);
-        if (durationMillis == 0) {
-            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be greater than 0)");
-        }
+        long durationMillis = DurationParser.parsePositiveMillis("--for", durationText);
         send(client, new AdminCommand.StartDowntime(group, member, durationMillis, user(), reason()));
         return ExitCode.OK;
     }

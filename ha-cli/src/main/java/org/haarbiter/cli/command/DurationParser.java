@@ -11,6 +11,15 @@ final class DurationParser {
 
     private DurationParser() {}
 
+    /** As {@link #parseMillis}, but rejects 0. */
+    static long parsePositiveMillis(String option, String duration) throws CliException {
+        long millis = parseMillis(option, duration);
+        if (millis == 0) {
+            throw new CliException(ExitCode.USAGE, option + ": '" + duration + "' (must be greater than 0)");
+        }
+        return millis;
+    }
+
     /**
      * Parses a duration into milliseconds.
      *

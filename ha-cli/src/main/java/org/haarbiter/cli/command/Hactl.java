@@ -39,7 +39,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
             "2:invalid command line or settings",
             "3:no master can be reached, or the server to inspect is unreachable",
             "4:masters respond, but there is no leader",
-            "5:no such group, member, master, switch or problem code",
+            "5:no such group, member, master, switch, change or problem code",
             "6:sent, but completion was not confirmed in time",
             "7:not allowed: you are not authenticated, or lack the required role",
             "8:hactl check or inspect found problems, and the worst is a warning",
@@ -89,6 +89,13 @@ public final class Hactl {
                     RebuildCommand.class,
                     EvacuateCommand.class,
                     FailbackCommand.class),
+            new Category(
+                    "Change management",
+                    ChangesCommand.class,
+                    UndoCommand.class,
+                    MarkCommand.class,
+                    FreezeCommand.class,
+                    UnfreezeCommand.class),
             new Category(
                     "Groups and DNS",
                     AdoptCommand.class,

@@ -25,11 +25,7 @@ final class PauseCommand extends MutatingCommand {
 
     @Override
     int run(AdminClient client) throws CliException {
-        String durationText = duration;
-        long durationMillis = durationText == null ? 0 : DurationParser.parseMillis("--for", durationText);
-        if (durationText != null && durationMillis == 0) {
-            throw new CliException(ExitCode.USAGE, "--for: '" + durationText + "' (must be greater than 0)");
-        }
+        long durationMillis = duration == null ? 0 : DurationParser.parsePositiveMillis("--for", duration);
         PauseScope.Target target = PauseScope.resolve(scope, client);
         send(client, new AdminCommand.Pause(target.group(), target.site(), durationMillis, user(), reason()));
         return ExitCode.OK;

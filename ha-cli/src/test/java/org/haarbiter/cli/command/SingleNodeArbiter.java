@@ -18,6 +18,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
@@ -55,6 +56,7 @@ import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
 import org.haarbiter.master.admin.AdminServer;
 import org.haarbiter.master.admin.Authorizer;
+import org.haarbiter.master.admin.ChangeViewBuilder;
 import org.haarbiter.master.admin.ConsoleSettings;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
@@ -514,6 +516,11 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
     }
 
     @Override
+    public CompletableFuture<ChangesView> changes(ChangeQuery query, boolean local) {
+        return respond(local, () -> ChangeViewBuilder.build(state, query));
+    }
+
+    @Override
     public CompletableFuture<ReportView> report(
             @Nullable String group, @Nullable String site, long sinceAtMillis, boolean local) {
         return respond(
@@ -562,7 +569,7 @@ final class SingleNodeArbiter implements AdminBackend, AutoCloseable {
                 return new CommandResult(false, outcome.message(), 0, 0);
             }
             long entryIndex = commit(entry);
-            Group group = state.group(CommandTable.databaseGroup(command));
+            Group group = state.group(CommandTable.databaseGroup(state, command));
             return new CommandResult(true, outcome.message(), group == null ? 0 : group.nextEpoch(), entryIndex);
         });
     }

@@ -118,6 +118,32 @@ public sealed interface AdminCommand {
     record Note(String group, long epoch, String actor, String reason) implements AdminCommand {}
 
     /**
+     * Reverses a change of policy, DNS records, endpoints or traffic classes, or a switchover. Requires the role that
+     * the change required. Rejected if the change has been superseded.
+     *
+     * @param id the change, as listed by {@code GET /v1/changes}
+     */
+    record Undo(long id, String actor, String reason) implements AdminCommand {}
+
+    /**
+     * Adds a release marker to the change history and the audit log, without changing anything else.
+     *
+     * @param name the name of the release, at most 100 characters
+     * @param group the database group or endpoint group that the release concerns; null for all
+     */
+    record MarkRelease(String name, @Nullable String group, String actor, String reason) implements AdminCommand {}
+
+    /**
+     * Starts a change freeze, which rejects planned changes and drills, but no failover.
+     *
+     * @param durationMillis the maximum duration of the freeze; 0 until an operator ends it
+     */
+    record Freeze(long durationMillis, String actor, String reason) implements AdminCommand {}
+
+    /** Ends the change freeze. */
+    record Unfreeze(String actor, String reason) implements AdminCommand {}
+
+    /**
      * Pauses all automation for a group, a site, or the whole fleet if neither is given.
      *
      * @param durationMillis the maximum duration of the pause; 0 until an operator resumes

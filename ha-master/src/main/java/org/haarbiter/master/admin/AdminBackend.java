@@ -4,6 +4,7 @@ import java.util.concurrent.CompletableFuture;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
@@ -70,6 +71,9 @@ public interface AdminBackend {
     /** Queries the audit log. */
     CompletableFuture<AuditLogView> auditLog(LogQuery query, boolean local);
 
+    /** Queries the change history; fails with {@link AdminException.Kind#NOT_FOUND} for an unknown change or group. */
+    CompletableFuture<ChangesView> changes(ChangeQuery query, boolean local);
+
     /**
      * The availability report of the groups.
      *
@@ -117,6 +121,18 @@ public interface AdminBackend {
      */
     record PlanQuery(
             String group, boolean failover, @Nullable String target) {}
+
+    /**
+     * A filter for the change history.
+     *
+     * @param id the only change to show; 0 for all
+     * @param group only changes of this database group or endpoint group, and markers without a group; null for all
+     * @param actor only changes by an operator whose name contains this string; null for all
+     * @param sinceMillis only changes at this time or later; 0 for all
+     * @param limit the maximum number of changes
+     */
+    record ChangeQuery(
+            long id, @Nullable String group, @Nullable String actor, long sinceMillis, int limit) {}
 
     /**
      * A filter for the audit log.

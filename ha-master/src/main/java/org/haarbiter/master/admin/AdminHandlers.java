@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -25,6 +26,7 @@ import java.util.regex.Pattern;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
 import org.haarbiter.common.api.CallerView;
+import org.haarbiter.common.api.ChangeView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.MasterView;
 import org.haarbiter.common.api.MastersView;
@@ -249,17 +251,40 @@ final class AdminHandlers {
     }
 
     Reply validate(Call call) throws AdminException, IOException, InterruptedException {
-        return json(200, await(backend.validate(parseCommand(call))));
+        AdminCommand command = parseCommand(call);
+        authorizeUndo(call, command);
+        return json(200, await(backend.validate(command)));
     }
 
     Reply execute(Call call) throws AdminException, IOException, InterruptedException {
         AdminCommand command = parseCommand(call);
+        authorizeUndo(call, command);
         LOG.info(
                 "{}: requested from {}",
                 AdminCommandBinder.write(command),
                 call.request().remoteAddress());
         CommandResult result = await(backend.execute(command));
         return json(result.accepted() ? 200 : 409, result);
+    }
+
+    /**
+     * An undo needs the role that its change needed. An unknown ID fails here, because it could otherwise name an admin's
+     * change by the time the command runs.
+     */
+    private void authorizeUndo(Call call, AdminCommand command) throws AdminException, InterruptedException {
+        if (!(command instanceof AdminCommand.Undo undo)) {
+            return;
+        }
+        if (undo.id() == 0) {
+            throw new AdminException(Kind.BAD_REQUEST, "id: missing (required by undo)");
+        }
+        ChangeView change = await(backend.changes(new AdminBackend.ChangeQuery(undo.id(), null, null, 0, 1), false))
+                .changes()
+                .get(0);
+        Authorizer.requireRole(
+                call.authenticatedCaller(),
+                Objects.requireNonNull(Authorizer.parseRole(change.undo().role())),
+                "the undo of change " + undo.id() + " (" + change.command() + ")");
     }
 
     private AdminCommand parseCommand(Call call) throws AdminException, IOException {

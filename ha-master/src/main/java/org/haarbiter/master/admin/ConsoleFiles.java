@@ -27,6 +27,7 @@ final class ConsoleFiles {
             "icon.svg",
             "api.js",
             "app.js",
+            "changes.js",
             "charts.js",
             "commands.js",
             "dialog.js",

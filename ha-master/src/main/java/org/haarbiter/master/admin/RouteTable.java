@@ -8,6 +8,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.Backup;
 import org.haarbiter.common.api.CallerView;
+import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsView;
 import org.haarbiter.common.api.EndpointGroupView;
@@ -46,6 +47,9 @@ final class RouteTable {
             QueryParameter.number("epoch", "Only the switch of this epoch. Requires `group`.");
     private static final QueryParameter LIMIT =
             QueryParameter.number("limit", 20, 1, 1_000, "The maximum number of switches, and of other events.");
+    private static final QueryParameter CHANGE_ID = QueryParameter.number("id", "Only the change with this ID.");
+    private static final QueryParameter CHANGE_LIMIT =
+            QueryParameter.number("limit", 20, 1, 1_000, "The maximum number of changes.");
     private static final QueryParameter EVENT_KIND =
             QueryParameter.text("kind", "Only switches and events of this kind, such as `failover`.");
     private static final QueryParameter ACTOR =
@@ -156,6 +160,24 @@ final class RouteTable {
                     EVENT_KIND,
                     ACTOR,
                     MEMBER,
+                    LOCAL),
+            view(
+                    "/v1/changes",
+                    ChangesView.class,
+                    "Returns the operators' changes and the release markers, with the values before and after.",
+                    (backend, call) -> backend.changes(
+                            new AdminBackend.ChangeQuery(
+                                    call.number(CHANGE_ID),
+                                    call.text(GROUP),
+                                    call.text(ACTOR),
+                                    call.number(SINCE),
+                                    (int) call.number(CHANGE_LIMIT)),
+                            call.flag(LOCAL)),
+                    CHANGE_ID,
+                    GROUP,
+                    ACTOR,
+                    SINCE,
+                    CHANGE_LIMIT,
                     LOCAL),
             view(
                     "/v1/report",

@@ -79,6 +79,15 @@ public final class Views {
         if (pause != null) {
             problems.add(pauseProblem("The whole fleet", pause, "--fleet"));
         }
+        Pause freeze = arbiter.state().changes().freezeAt(timestampMillis);
+        if (freeze != null) {
+            problems.add(Remedy.run("To end the freeze", "unfreeze")
+                    .problem(
+                            ProblemCode.CHANGES_FROZEN,
+                            Severity.INFO,
+                            Problem.withPeriod("Planned changes and drills are frozen by " + freeze.actor()
+                                    + untilSuffix(freeze) + ": " + freeze.reason())));
+        }
         problems.addAll(SiteViewBuilder.problems(arbiter));
         return new StatusView(
                 masterInfo.cluster(),

@@ -16,6 +16,7 @@ import org.haarbiter.master.core.state.AuditEvent;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.Setting;
 
 /**
  * Serializes log entries, snapshots and audit events as JSON. Kinds have explicit names, so that renaming a class keeps
@@ -34,6 +35,15 @@ public final class StateCodec {
             "draining", Phase.Draining.class,
             "promoting", Phase.Promoting.class);
 
+    private static final Map<String, Class<? extends Setting>> SETTINGS = Map.of(
+            "policy", Setting.GroupPolicy.class,
+            "primary", Setting.Primary.class,
+            "traffic-class", Setting.TrafficRule.class,
+            "records", Setting.Records.class,
+            "endpoints", Setting.Endpoints.class,
+            "endpoint-override", Setting.EndpointOverride.class,
+            "described", Setting.Described.class);
+
     private final ObjectMapper mapper;
 
     /** Creates a codec that is ready to use. */
@@ -47,8 +57,10 @@ public final class StateCodec {
                 .disable(MapperFeature.AUTO_DETECT_IS_GETTERS)
                 .addMixIn(LogEntry.class, KindMixin.class)
                 .addMixIn(Phase.class, KindMixin.class)
+                .addMixIn(Setting.class, KindMixin.class)
                 .build();
         registerEntries(LogEntry.class);
+        SETTINGS.forEach((name, type) -> mapper.registerSubtypes(new NamedType(type, name)));
         PHASES.forEach((name, type) -> mapper.registerSubtypes(new NamedType(type, name)));
     }
 

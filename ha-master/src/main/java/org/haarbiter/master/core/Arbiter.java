@@ -314,7 +314,8 @@ public final class Arbiter {
         return errorIsolation.takeErrors();
     }
 
-    private LogEntry markProposed(GroupTracker tracker, LogEntry entry, long nowNanos) {
+    private LogEntry markProposed(GroupTracker tracker, LogEntry proposal, long nowNanos) {
+        LogEntry entry = proposal.unwrapped();
         tracker.onProposed(entry, nowNanos);
         if (entry instanceof SwitchEntries.PreparationStarted) {
             switchLimiter.onSwitchoverStarted(entry.group());
@@ -325,7 +326,7 @@ public final class Arbiter {
                 switchLimiter.onFailoverStarted(group, nowNanos);
             }
         }
-        return entry;
+        return proposal;
     }
 
     /**
@@ -370,7 +371,7 @@ public final class Arbiter {
         return fleet.servingEntry(changes, timestampMillis);
     }
 
-    /** Ends an expired pause of the fleet or a site; null if there is none or this master is not the leader. */
+    /** Ends an expired freeze, or pause of the fleet or a site; null if there is none or this master is not the leader. */
     public @Nullable LogEntry expirePause(long timestampMillis) {
         return isLeader() ? fleet.expirePause(state, timestampMillis) : null;
     }
@@ -407,7 +408,7 @@ public final class Arbiter {
 
     /** Validates a command. The caller proposes the entry of an accepted command like a decision. */
     public CommandOutcome submitCommand(AdminCommand command, long nowNanos, long timestampMillis) {
-        String group = CommandTable.databaseGroup(command);
+        String group = CommandTable.databaseGroup(state, command);
         if (command instanceof AdminCommand.Adopt || command instanceof AdminCommand.Release) {
             requestPlans(group, command instanceof AdminCommand.Adopt ? Purpose.ADOPTION : Purpose.RELEASE, nowNanos);
         }
@@ -445,7 +446,7 @@ public final class Arbiter {
                 state,
                 groups(),
                 command,
-                () -> snapshot(CommandTable.databaseGroup(command), nowNanos, timestampMillis),
+                () -> snapshot(CommandTable.databaseGroup(state, command), nowNanos, timestampMillis),
                 timestampMillis);
         CommandOutcome collision = outcome.entry() != null && command instanceof AdminCommand.ConfirmAddresses confirm
                 ? AddressCommands.findCollision(state, confirm, group -> snapshot(group, nowNanos, timestampMillis))

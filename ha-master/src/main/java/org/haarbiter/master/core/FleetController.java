@@ -7,6 +7,8 @@ import java.util.TreeMap;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.observed.EndpointVotes;
 import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.state.Change;
+import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.DnsEntries;
 import org.haarbiter.master.core.state.EndpointGroup;
@@ -77,7 +79,7 @@ final class FleetController {
         return servingPending ? new DnsEntries.ServingChanged(changes, timestampMillis) : null;
     }
 
-    /** Ends an expired pause of the fleet or a site; null if there is none. */
+    /** Ends an expired freeze, or pause of the fleet or a site; null if there is none. */
     @Nullable
     LogEntry expirePause(ClusterState state, long timestampMillis) {
         if (resumePending) {
@@ -91,6 +93,14 @@ final class FleetController {
             if (entry == null && expiryReason != null) {
                 entry = new FleetEntries.SiteResumed(site, "arbiter", expiryReason, timestampMillis);
             }
+        }
+        Pause freeze = state.changes().freeze();
+        if (entry == null && freeze != null && freeze.hasExpired(timestampMillis)) {
+            String reason = "the freeze set by " + freeze.actor() + " expired: " + freeze.reason();
+            entry = new ChangeEntries.ChangeRequested(
+                    new Change.Request("unfreeze", "", "arbiter", reason, "planned changes are allowed again", 0),
+                    false,
+                    new ChangeEntries.Unfrozen(true, "arbiter", reason, timestampMillis));
         }
         resumePending = entry != null;
         return entry;

@@ -19,6 +19,7 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.AdminCommandBinder;
 import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.Backup;
+import org.haarbiter.common.api.ChangesView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.DnsNamesView;
 import org.haarbiter.common.api.DnsView;
@@ -44,6 +45,7 @@ import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.admin.AdminBackend;
 import org.haarbiter.master.admin.AdminException;
+import org.haarbiter.master.admin.ChangeViewBuilder;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.ReplicationHistory;
@@ -51,6 +53,7 @@ import org.haarbiter.master.admin.SiteViewBuilder;
 import org.haarbiter.master.admin.Views;
 import org.haarbiter.master.audit.AuditHistory;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.commands.ChangeCommands;
 import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.InvalidCommandException;
@@ -423,6 +426,12 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
     }
 
     @Override
+    public CompletableFuture<ChangesView> changes(ChangeQuery query, boolean local) {
+        return runQuery(local, (arbiter, masterInfo, now, timestampMillis) -> arbiter.state())
+                .thenApplyAsync(state -> callUnchecked(() -> ChangeViewBuilder.build(state, query)), viewExecutor);
+    }
+
+    @Override
     public CompletableFuture<ReportView> report(
             @Nullable String group, @Nullable String site, long sinceMillis, boolean local) {
         return report(group, site, sinceMillis, Long.MAX_VALUE, local);
@@ -724,7 +733,7 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
             return CompletableFuture.failedFuture(AdminException.badRequest(e));
         }
         CompletableFuture<CommandResult> future = new CompletableFuture<>();
-        dnsProblem(command)
+        dnsProblem(ChangeCommands.resolve(node.loop().state(), command))
                 .thenCompose(problem -> problem.isEmpty()
                         ? next.get()
                         : CompletableFuture.completedFuture(new CommandResult(false, problem, 0, 0)))
@@ -746,7 +755,9 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
 
     private CommandResult toResult(AdminCommand command, MasterLoop.CommandReceipt validated) {
         boolean accepted = validated.outcome().entry() != null;
-        Group group = accepted ? node.loop().group(CommandTable.databaseGroup(command)) : null;
+        Group group = accepted
+                ? node.loop().group(CommandTable.databaseGroup(node.loop().state(), command))
+                : null;
         return new CommandResult(
                 accepted, validated.outcome().message(), group == null ? 0 : group.nextEpoch(), validated.index());
     }

@@ -52,6 +52,7 @@ final class MasterMetrics {
     private final Gauge writable;
     private final Gauge candidates;
     private final Gauge auditFailing;
+    private final Gauge changesFrozen;
     private final Gauge lastBackupTime;
     private final Counter reportDeliveries;
     private final Gauge unreachableMembers;
@@ -98,6 +99,8 @@ final class MasterMetrics {
                 .labelNames("group")
                 .register(registry);
         auditFailing = Gauge.build("ha_audit_failing", "1 while the audit log file cannot be written, otherwise 0")
+                .register(registry);
+        changesFrozen = Gauge.build("ha_changes_frozen", "1 during a change freeze, otherwise 0; on every master")
                 .register(registry);
         lastBackupTime = Gauge.build(
                         "ha_backup_timestamp_seconds",
@@ -281,6 +284,7 @@ final class MasterMetrics {
         heartbeats.inc(counts.heartbeats() - heartbeats.get());
         logBytes.inc(counts.logBytes() - logBytes.get());
         auditFailing.set(auditUnwritable ? 1 : 0);
+        changesFrozen.set(arbiter.state().changes().freezeAt(timestampMillis) == null ? 0 : 1);
         if (!arbiter.isLeader()) {
             return;
         }

@@ -276,7 +276,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
      */
     public CompletableFuture<CommandReceipt> submitCommand(AdminCommand command) {
         return runAsLeader((currentLog, future) -> {
-            if (arbiter.hasPendingDecision(CommandTable.databaseGroup(command))
+            if (arbiter.hasPendingDecision(CommandTable.databaseGroup(arbiter.state(), command))
                     && deferred.size() < MAX_DEFERRED_COMMANDS) {
                 deferred.add(new DeferredCommand(command, future));
             } else {
@@ -292,7 +292,10 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         if (entry == null) {
             future.complete(new CommandReceipt(outcome, 0));
         } else {
-            proposeAndComplete(future, currentLog, entry, index -> new CommandReceipt(outcome, index));
+            proposeAndComplete(future, currentLog, entry, index -> {
+                CommandOutcome applied = outcome.afterApplying(appliedState, index);
+                return new CommandReceipt(applied, applied.entry() == null ? 0 : index);
+            });
         }
     }
 
@@ -309,7 +312,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                         .completeExceptionally(new NotLeaderException(
                                 "this master is no longer the leader",
                                 currentLog == null ? null : currentLog.leader()));
-            } else if (CommandTable.databaseGroup(next.command()).equals(group) && !arbiter.hasPendingDecision(group)) {
+            } else if (CommandTable.databaseGroup(arbiter.state(), next.command())
+                            .equals(group)
+                    && !arbiter.hasPendingDecision(group)) {
                 deferred.remove(next);
                 executeCommand(next.command(), currentLog, next.future());
             }
@@ -532,7 +537,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         }
         propose(currentLog, entry).whenComplete((index, failure) -> {
             if (failure != null) {
-                LOG.warn("proposal {} failed: {}", entry.getClass().getSimpleName(), failure.toString());
+                LOG.warn("proposal {} failed: {}", entry.unwrapped().getClass().getSimpleName(), failure.toString());
             }
         });
     }

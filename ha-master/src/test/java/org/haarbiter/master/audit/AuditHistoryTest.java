@@ -15,6 +15,7 @@ import java.util.stream.LongStream;
 import java.util.zip.GZIPOutputStream;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.state.AuditEvent;
+import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Enrollments;
 import org.haarbiter.master.core.state.ReportState;
@@ -42,6 +43,7 @@ class AuditHistoryTest {
         return new ClusterState(
                 new TreeMap<>(),
                 new TreeMap<>(),
+                ChangeHistory.EMPTY,
                 null,
                 new TreeMap<>(),
                 new TreeMap<>(),

@@ -20,6 +20,8 @@ import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.master.core.state.Change;
+import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Detection;
@@ -349,6 +351,13 @@ class StateCodecTest {
                 true,
                 18));
         entries.add(new TransitionEntries.GroupReleased("r", 1, "me", 18));
+        entries.add(new ChangeEntries.ReleaseMarked("v2", "g", "me", "deployed", 18));
+        entries.add(new ChangeEntries.Frozen("me", "sale", 18, 1_000));
+        entries.add(new ChangeEntries.Unfrozen(false, "me", "over", 18));
+        entries.add(new ChangeEntries.ChangeRequested(
+                new Change.Request("freeze", "g", "me", "sale", "frozen", 0),
+                true,
+                new ChangeEntries.Frozen("me", "sale", 18, 0)));
         MasterAddresses master = MasterAddresses.parse("m:1", "m:2", "m:3", "", "", "m:4");
         entries.add(new EnrollmentEntries.TokenCreated(
                 new Enrollments.Token("t", "00", "", List.of(), 99, "me"), "growth", 19));

@@ -254,6 +254,16 @@ final class MasterScenario {
                                 : new AdminCommand.Drill(GROUP, "ann", "every month"));
             }
             case "traffic-class" -> submit(requireLeader(line), trafficClassCommand(line));
+            case "freeze" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.Freeze(
+                                line.millis(line.argument(0, "duration"), "a duration"), "bob", "the sale"));
+            case "unfreeze" -> submit(requireLeader(line), new AdminCommand.Unfreeze("bob", "the sale is over"));
+            case "undo" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.Undo(line.number(line.argument(0, "ID"), "an ID"), "bob", "a mistake"));
             case "hook" -> finishHook(line);
             case "site" -> submit(requireLeader(line), siteCommand(line));
             case "downtime" -> {
@@ -1054,7 +1064,8 @@ final class MasterScenario {
                 + " (" + goal.reason() + ")";
     }
 
-    private static String describeEntry(LogEntry entry) {
+    private static String describeEntry(LogEntry proposal) {
+        LogEntry entry = proposal.unwrapped();
         String suffix = "";
         if (entry instanceof SwitchEntries.CandidateSelected selected) {
             suffix = ": " + selected.candidate() + " up to " + selected.targetPosition() + ", compatible: "

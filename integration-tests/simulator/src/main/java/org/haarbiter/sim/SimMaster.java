@@ -398,7 +398,7 @@ final class SimMaster extends SimProcess {
     private void apply(LogEntry entry) {
         ClusterState before = state;
         state = entry.applyTo(before, appliedIndex);
-        world.invariants.onApplied(this, appliedIndex, entry, before, state);
+        world.invariants.onApplied(this, appliedIndex, entry.unwrapped(), before, state);
         arbiter.onApplied(state, clock());
         if (!arbiter.isLeader() || !leader) {
             return;
@@ -553,11 +553,11 @@ final class SimMaster extends SimProcess {
             arbiter.onProposalEnded(entry.group());
             return;
         }
-        world.eventQueue.log("master " + name + " proposes " + World.describe(entry));
+        world.eventQueue.log("master " + name + " proposes " + World.describe(entry.unwrapped()));
         if (entry instanceof SwitchEntries.SwitchStarted started && started.trigger() == Trigger.PRIMARY_UNREACHABLE) {
             world.invariants.checkUnreachableConfirmed(this, started.group());
         }
-        world.invariants.onProposed(this, entry);
+        world.invariants.onProposed(this, entry.unwrapped());
         responder.onProposed(entry.group());
         log.add(new RaftEntry(term, entry));
         replicate();

@@ -248,6 +248,29 @@ class AdminApiTest {
     }
 
     @Test
+    void undoRequiresTheRoleOfItsChange() throws Exception {
+        String change = """
+                {"command": "set-policy", "group": "orders", "policy": {"catchUpTimeoutMillis": 7}, "reason": "test"}""";
+        assertThat(send("POST", "/v1/commands", ADMIN, change).status()).isEqualTo(200);
+        long id = send("GET", "/v1/changes", VIEWER, "")
+                .json()
+                .at("/changes/0/id")
+                .asLong();
+        String undo = "{\"command\": \"undo\", \"id\": %d, \"reason\": \"test\"}";
+        for (long undone : List.of(id, id + 1)) {
+            Response denied = send("POST", "/v1/commands", OPERATOR, undo.formatted(undone));
+            assertThat(denied.status()).isEqualTo(403);
+            assertThat(denied.text()).contains("the undo of change " + undone, "needs an admin");
+            assertThat(send("POST", "/v1/commands", ADMIN, undo.formatted(undone))
+                            .status())
+                    .isEqualTo(200);
+        }
+        assertThat(send("POST", "/v1/commands", OPERATOR, undo.formatted(id + 3))
+                        .status())
+                .isEqualTo(404);
+    }
+
+    @Test
     void otherDocumentedStatusesMatchDescription() throws Exception {
         String unknownMember = """
                 {"command": "fence", "group": "orders", "member": "nobody", "reason": "test"}""";

@@ -277,7 +277,7 @@ public final class CommandArguments {
         return values.get(index);
     }
 
-    private static String label(Enum<?> constant) {
+    static String label(Enum<?> constant) {
         if (constant instanceof EndpointCheck.Kind kind) {
             return kind.label();
         }

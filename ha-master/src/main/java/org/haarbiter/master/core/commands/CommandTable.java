@@ -11,9 +11,11 @@ import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
+import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Evacuation;
 import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.LogEntry;
 
 /**
  * Maps each command to the function that validates it. A validator returns a log entry or a rejection, and changes nothing. Changes of
@@ -43,6 +45,10 @@ public final class CommandTable {
                     .checking(CommandArguments::moves),
             onGroup(AdminCommand.Ack.class, CommandValidator::acknowledge),
             onGroup(AdminCommand.Note.class, CommandValidator::note),
+            onState(AdminCommand.Undo.class, (state, command, millis) -> ChangeCommands.rejectUndo(state, command)),
+            onState(AdminCommand.MarkRelease.class, ChangeCommands::mark).checking(ChangeCommands::checkMarker),
+            onState(AdminCommand.Freeze.class, (state, command, millis) -> ChangeCommands.freeze(command, millis)),
+            onState(AdminCommand.Unfreeze.class, ChangeCommands::unfreeze),
             onSnapshot(AdminCommand.Pause.class, CommandValidator::pause).when(command -> command.site() == null),
             onSnapshot(AdminCommand.Resume.class, CommandValidator::resume).when(command -> command.site() == null),
             onState(AdminCommand.Pause.class, SiteCommands::pause)
@@ -101,12 +107,18 @@ public final class CommandTable {
     }
 
     /** Returns the database group whose decisions the command is ordered with; empty for the fleet, a site, records or endpoints. */
-    public static String databaseGroup(AdminCommand command) {
+    public static String databaseGroup(ClusterState state, AdminCommand command) {
+        Change undone =
+                command instanceof AdminCommand.Undo undo ? state.changes().find(undo.id()) : null;
+        if (undone != null) {
+            AdminCommand reverse = ChangeCommands.reverse(undone, "", "");
+            return reverse == null ? "" : databaseGroup(state, reverse);
+        }
         return handler(command).usesSnapshot() ? Objects.requireNonNullElse(command.group(), "") : "";
     }
 
     /**
-     * Validates a command.
+     * Validates a command. The entry of an accepted command, except a note, also records it in the change history.
      *
      * @param groups all known groups, adopted or not
      * @param snapshot supplies the snapshot of {@link #databaseGroup}; called only if the command needs it
@@ -119,7 +131,30 @@ public final class CommandTable {
             Supplier<GroupSnapshot> snapshot,
             long timestampMillis) {
         checkArguments(command);
-        CommandOutcome rejection = CommandValidator.precheck(state, groups, command, databaseGroup(command));
+        AdminCommand resolved = ChangeCommands.resolve(state, command);
+        Supplier<CommandOutcome> validator = () -> runValidator(state, groups, resolved, snapshot, timestampMillis);
+        if (command instanceof AdminCommand.Undo undo && !(resolved instanceof AdminCommand.Undo)) {
+            return ChangeCommands.undo(state, undo, resolved, validator, timestampMillis);
+        }
+        CommandOutcome outcome = validator.get();
+        LogEntry entry = outcome.entry();
+        return entry == null || command instanceof AdminCommand.Note
+                ? outcome
+                : ChangeCommands.recorded(
+                        state,
+                        command,
+                        entry,
+                        outcome.message(),
+                        FreezePolicy.isPlanned(state, command, entry, snapshot));
+    }
+
+    private static CommandOutcome runValidator(
+            ClusterState state,
+            SortedSet<String> groups,
+            AdminCommand command,
+            Supplier<GroupSnapshot> snapshot,
+            long timestampMillis) {
+        CommandOutcome rejection = CommandValidator.precheck(state, groups, command, databaseGroup(state, command));
         return rejection != null ? rejection : handler(command).validate(command, state, snapshot, timestampMillis);
     }
 

@@ -89,9 +89,18 @@ final class EndpointCommands {
         CheckedEndpoint.OverrideMode desired = desiredMode(action, existing);
         CheckedEndpoint.OverrideMode current = before == null ? null : before.mode();
         String rejection = rejection(action, desired, current, endpoint);
-        if (rejection != null) {
-            return CommandOutcome.rejected(rejection);
-        }
+        return rejection != null
+                ? CommandOutcome.rejected(rejection)
+                : replaceOverride(group, command, desired, timestampMillis);
+    }
+
+    /** Replaces the override of an existing endpoint, whatever it is; a null mode clears it. */
+    static CommandOutcome replaceOverride(
+            EndpointGroup group,
+            AdminCommand.EndpointScoped command,
+            CheckedEndpoint.@Nullable OverrideMode desired,
+            long timestampMillis) {
+        String endpoint = command.member();
         CheckedEndpoint.ManualOverride override = desired == null
                 ? null
                 : new CheckedEndpoint.ManualOverride(desired, command.actor(), command.reason(), timestampMillis);

@@ -99,6 +99,10 @@ public record SwitchPlan(
         candidates.addAll(manualOnly);
         candidates.addAll(ineligible);
         CommandOutcome outcome = validate(snapshot, switchover, target);
+        String frozen = state.changes().freezeProblem(snapshot.timestampMillis());
+        if (frozen != null && switchover && outcome.entry() != null && !FreezePolicy.hasFault(snapshot)) {
+            outcome = CommandOutcome.rejected(frozen);
+        }
         LogEntry entry = outcome.entry();
         String successor = entry == null
                 ? null

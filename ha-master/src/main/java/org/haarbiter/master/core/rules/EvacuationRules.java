@@ -80,7 +80,8 @@ public final class EvacuationRules {
      * @param formerPrimary the member that was the group's primary in that site
      */
     public static Move planFailback(GroupSnapshot snapshot, String site, String formerPrimary) {
-        String blocker = moveBlocker(snapshot);
+        String frozen = snapshot.state().changes().freezeProblem(snapshot.timestampMillis());
+        String blocker = frozen != null ? frozen : moveBlocker(snapshot);
         if (blocker != null) {
             return new Move("", blocker);
         }

@@ -9,6 +9,8 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Change;
+import org.haarbiter.master.core.state.ChangeEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.Member;
@@ -189,10 +191,16 @@ public final class SwitchoverInitiator {
         if (lateMillis < 0) {
             return new Skip("a " + scheduled.describe() + " is scheduled");
         }
-        CommandOutcome outcome = validate(snapshot, scheduled.target(), scheduled.actor(), scheduled.reason());
+        String frozen = snapshot.state().changes().freezeProblem(snapshot.timestampMillis());
+        CommandOutcome outcome = frozen != null
+                ? CommandOutcome.rejected(frozen)
+                : validate(snapshot, scheduled.target(), scheduled.actor(), scheduled.reason());
         LogEntry entry = outcome.entry();
         if (entry != null && lateMillis < OperatorOverrides.Scheduled.GRACE_MILLIS) {
-            return new Fire(entry, "as scheduled: " + outcome.message());
+            String message = "as scheduled: " + outcome.message();
+            Change.Request request =
+                    new Change.Request("switchover", group.name(), scheduled.actor(), scheduled.reason(), message, 0);
+            return new Fire(new ChangeEntries.ChangeRequested(request, true, entry), message);
         }
         String cause = entry == null ? outcome.message() : "it could not start within its time window";
         return lateMillis < OperatorOverrides.Scheduled.GRACE_MILLIS

@@ -17,6 +17,7 @@ import org.pcollections.TreePMap;
  * @param groups the adopted groups, by name
  * @param registered the groups that are registered and wait for their agents before adoption, by name; never an adopted
  *     group
+ * @param changes the operators' latest changes, and the change freeze
  * @param fleetPause the pause of every group; null if there is none
  * @param sites the sites that operators have paused or evacuated, by name
  * @param records the static records that operators have added to the zone, by {@link StaticRecords#key}
@@ -34,6 +35,7 @@ import org.pcollections.TreePMap;
 public record ClusterState(
         SortedMap<String, Group> groups,
         SortedMap<String, RegisteredGroup> registered,
+        ChangeHistory changes,
         @Nullable Pause fleetPause,
         SortedMap<String, SiteState> sites,
         SortedMap<String, StaticRecords> records,
@@ -67,6 +69,7 @@ public record ClusterState(
         return new ClusterState(
                 new TreeMap<>(),
                 new TreeMap<>(),
+                ChangeHistory.EMPTY,
                 null,
                 new TreeMap<>(),
                 new TreeMap<>(),
@@ -144,6 +147,7 @@ public record ClusterState(
         return new ClusterState(
                 changed,
                 registered,
+                changes.trackSwitch(before, group),
                 fleetPause,
                 Evacuation.trackMove(sites, before, group),
                 records,
@@ -176,6 +180,7 @@ public record ClusterState(
         return new ClusterState(
                 changed,
                 registered,
+                changes,
                 fleetPause,
                 sites,
                 records,
@@ -199,6 +204,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 fleetPause,
                 sites,
                 changed,
@@ -230,11 +236,11 @@ public record ClusterState(
     }
 
     /** The state with these endpoint groups replacing those of the same names. */
-    ClusterState withEndpoints(Iterable<EndpointGroup> changes, AuditEvent event) {
+    ClusterState withEndpoints(Iterable<EndpointGroup> updates, AuditEvent event) {
         TreeMap<String, EndpointGroup> changed = new TreeMap<>(endpoints);
         TreeMap<String, Long> removed = new TreeMap<>(removedEndpoints);
         boolean sameDns = true;
-        for (EndpointGroup group : changes) {
+        for (EndpointGroup group : updates) {
             EndpointGroup before = endpoints.get(group.name());
             boolean same = before != null && before.hasSameDnsAs(group);
             changed.put(group.name(), same ? group : group.withDnsIndex(nextDnsIndex(event)));
@@ -273,6 +279,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 fleetPause,
                 sites,
                 records,
@@ -361,6 +368,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 fleetPause,
                 sites,
                 records,
@@ -412,6 +420,7 @@ public record ClusterState(
         return new ClusterState(
                 remaining,
                 registered,
+                changes,
                 fleetPause,
                 newSites,
                 records,
@@ -439,6 +448,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 changed,
+                changes,
                 fleetPause,
                 sites,
                 records,
@@ -461,6 +471,24 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 remaining,
+                changes,
+                fleetPause,
+                sites,
+                records,
+                endpoints,
+                removedEndpoints,
+                tombstones,
+                dnsIndex,
+                recentEvents,
+                enrollments,
+                transitions);
+    }
+
+    ClusterState withChanges(ChangeHistory history) {
+        return new ClusterState(
+                groups,
+                registered,
+                history,
                 fleetPause,
                 sites,
                 records,
@@ -478,6 +506,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 pause,
                 sites,
                 records,
@@ -506,6 +535,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 fleetPause,
                 changed,
                 records,
@@ -523,6 +553,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 fleetPause,
                 sites,
                 records,
@@ -541,6 +572,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 fleetPause,
                 sites,
                 records,
@@ -569,9 +601,10 @@ public record ClusterState(
         return map instanceof TreePMap<String, V> persistentMap ? persistentMap : TreePMap.from(map);
     }
 
-    /** True if a fleet or site pause, or the stage of an evacuation, has changed. These affect many groups. */
+    /** True if a fleet or site pause, the freeze, or the stage of an evacuation has changed. These affect many groups. */
     public boolean overridesDifferFrom(ClusterState before) {
         return !Objects.equals(fleetPause, before.fleetPause)
+                || !Objects.equals(changes.freeze(), before.changes.freeze())
                 || !sites.keySet().equals(before.sites.keySet())
                 || sites.keySet().stream().anyMatch(name -> !site(name).hasSameOverridesAs(before.site(name)));
     }

@@ -139,6 +139,7 @@ public record EndpointGroup(
     /**
      * The group as an operator sets it, keeping the state of existing endpoints. In a new group all endpoints are
      * served until they are checked. An endpoint that is added later, or has moved, is served only once it is healthy.
+     * An added endpoint has an override only if an undo restores it.
      *
      * @param before the previous group of this name; null if there is none
      */
@@ -150,7 +151,7 @@ public record EndpointGroup(
             CheckedEndpoint.State state;
             if (previous == null || addressChanged) {
                 CheckedEndpoint.ManualOverride override =
-                        previous == null ? null : previous.state().override();
+                        (previous == null ? desired : previous).state().override();
                 state = CheckedEndpoint.unchecked(before == null, timestampMillis, override);
             } else if (before != null && !before.check.equals(check)) {
                 // Results of the old check do not apply to the new one. Served endpoints stay in service until it has

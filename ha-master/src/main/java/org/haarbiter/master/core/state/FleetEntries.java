@@ -244,8 +244,19 @@ public final class FleetEntries {
         public ClusterState applyTo(ClusterState state, long index) {
             String text = "master " + master + " " + change.description()
                     + (problem.isEmpty() ? "" : " (" + problem + ")") + (reason.isEmpty() ? "" : ": " + reason);
-            return state.withEvent(
-                    event(index, this, 0, change.kind(), actor, text, details("master", master, "reason", reason)));
+            // Raft executes these commands, so their entries are not wrapped in a ChangeRequested.
+            Change recorded = new Change(
+                    state.changes().lastId() + 1,
+                    index,
+                    timestampMillis,
+                    new Change.Request(change.kind(), "", actor, reason, text, 0),
+                    Change.Outcome.APPLIED,
+                    false,
+                    null,
+                    null);
+            return state.withChanges(state.changes().with(recorded))
+                    .withEvent(event(
+                            index, this, 0, change.kind(), actor, text, details("master", master, "reason", reason)));
         }
     }
 

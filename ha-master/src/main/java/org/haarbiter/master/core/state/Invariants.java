@@ -15,6 +15,9 @@ public final class Invariants {
      * @return a description of the violation; null if there is none
      */
     public static @Nullable String findViolation(ClusterState before, ClusterState after, LogEntry entry) {
+        if (entry instanceof ChangeEntries.ChangeRequested requested) {
+            return findViolation(before, after, requested.entry());
+        }
         if (entry.group().isEmpty()) {
             return null;
         }

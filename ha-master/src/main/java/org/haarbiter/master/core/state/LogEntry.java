@@ -34,6 +34,7 @@ public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
             permits MemberEntries.AtAnyEpoch,
                     SwitchEntries.AtAnyEpoch,
                     DnsEntries.AtAnyEpoch,
+                    ChangeEntries.AtAnyEpoch,
                     EnrollmentEntries.AtAnyEpoch,
                     FleetEntries.AtAnyEpoch,
                     ReportEntries.AtAnyEpoch,
@@ -49,6 +50,11 @@ public sealed interface LogEntry permits LogEntry.AtEpoch, LogEntry.AtAnyEpoch {
 
     /** The leader's wall clock when the entry was proposed; for display. */
     long timestampMillis();
+
+    /** The entry that takes effect: the wrapped entry of a {@link ChangeEntries.ChangeRequested}, otherwise this one. */
+    default LogEntry unwrapped() {
+        return this;
+    }
 
     /**
      * The state after this entry.

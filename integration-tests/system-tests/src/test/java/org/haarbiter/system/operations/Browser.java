@@ -37,7 +37,7 @@ import org.openqa.selenium.support.ui.WebDriverWait;
 /** Drives Debian's Chromium like an operator. Each step waits until it is possible. */
 final class Browser implements AutoCloseable {
     static final List<String> VIEWS =
-            List.of("Switches", "Sites", "DNS", "Endpoints", "Masters", "Drills", "Reports", "Fleet");
+            List.of("Switches", "Changes", "Sites", "DNS", "Endpoints", "Masters", "Drills", "Reports", "Fleet");
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final Pattern PDF_PAGE = Pattern.compile("/Type */Page\\b");

@@ -76,6 +76,7 @@ class ConsoleCommandsIT {
             logIn(AccessRole.OPERATOR);
             runGroupCommands();
             runSiteAndDnsCommands();
+            runChangeCommands();
             logIn(AccessRole.ADMIN);
             runAdminRemovalCommands();
             assertThat(browser.consoleErrors())
@@ -373,6 +374,29 @@ class ConsoleCommandsIT {
         runCommand("undrain-endpoint", "b");
         runCommand("override-endpoint", "a");
         runCommand("clear-endpoint-override", "a");
+    }
+
+    /** The first change was an admin's, and the latest one cleared the override of endpoint a. */
+    private void runChangeCommands() {
+        navigate("/changes");
+        browser.await("main td", "drills: none → kill");
+        String policyUndo = "tr:last-of-type [data-command=undo]";
+        browser.await(policyUndo, "requires admin");
+        assertThat(browser.isEnabled(policyUndo)).isFalse();
+        runCommand("mark-release", "", "name", "shop-2.4");
+        browser.await("main td", "release shop-2.4");
+        runCommand("freeze", "");
+        browser.await(".banner", "frozen by the-operator");
+        browser.await(
+                "a rejected drill",
+                () -> submitViaApi("{command: 'drill', group: 'orders'}").contains("frozen"));
+        browser.assertUsable("the changes");
+        browser.click("[data-command=undo]");
+        browser.await(".dialog", "override: (none) → forced up");
+        confirm("undo");
+        browser.await("main td", "undo ");
+        runCommand("unfreeze", "");
+        browser.await("the end of the freeze", () -> !browser.text("header").contains("frozen"));
     }
 
     private void runAdminRemovalCommands() throws IOException {
