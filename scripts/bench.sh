@@ -15,6 +15,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                                [--profile fast|normal|wan] | --list
        scripts/bench.sh load [--seconds N] [--profile fast,normal,wan] [--groups 1,4,12] [--engine mysql|mariadb|redis]
                              [--extra-engine redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--kill-interval SECONDS] [--work DIRECTORY] [--json]
+       scripts/bench.sh redis-cluster [--runs N]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
        scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
@@ -56,6 +57,9 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   load       Overloads this machine with groups, clients, busy processes and builds, and kills primaries, for 300 s (--seconds) per
              profile. Prints unnecessary switches, servers killed by agents, leader changes and groups that stayed down, and the same
              for two groups under Redis Sentinel. Exits with 1 if a group stayed down, or if any of these occur with the profile normal.
+  redis-cluster
+             Kills a primary of a new Redis Cluster with the default node timeout, N times (default 3) without the arbiter and N times
+             with it. Prints the write outages of JedisCluster and Lettuce, and the ratio of their medians.
   site       Fails a site that holds the leader and the primaries of N groups (default 50), and prints each group's write outage.
              The servers are in memory; agents, connections, masters and DNS are real.
   fleet      Runs masters with N groups (default 1,000) of 4 fake members that send real heartbeats. Prints each master's memory and
@@ -164,6 +168,12 @@ case $command in
     "$home/scripts/install-servers.sh" mysql mariadb redis bind >&2
     build
     run_java benchmarks org.haarbiter.bench.LoadBench "$@"
+    ;;
+  redis-cluster)
+    need_build_tools
+    "$home/scripts/install-servers.sh" redis >&2
+    build
+    run_java benchmarks org.haarbiter.bench.RedisClusterBench "$@"
     ;;
   site)
     need_build_tools

@@ -245,7 +245,7 @@ public final class AgentCore {
         boolean converged = switch (currentGoal.role()) {
             case PRIMARY -> reconciler.state().writableEpoch() == currentGoal.epoch() && server.writable();
             case REPLICA -> Reconciler.replicatesFromSource(server, currentGoal) && completeness.isComplete();
-            case FENCED, SEALED, DRAINED, KILLED, REBUILT, OBSERVE -> false;
+            case FENCED, SEALED, DRAINED, KILLED, REBUILT, OBSERVE, ELECT, ELECT_FORCED, TAKE_OVER -> false;
         };
         return converged && reconciler.isSteady();
     }
@@ -345,7 +345,7 @@ public final class AgentCore {
             // unreachable.
             return;
         }
-        if (newGoal.role() != TargetRole.PRIMARY) {
+        if (newGoal.role() != TargetRole.PRIMARY && !newGoal.role().isElection()) {
             lease.revoke();
             return;
         }

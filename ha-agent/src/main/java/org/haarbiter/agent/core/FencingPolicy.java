@@ -178,7 +178,7 @@ final class FencingPolicy {
             // Epoch 0, because the server is then fenced but not drained: commits may still be waiting, and a replica
             // may already have their writes.
             case DRAINED -> writable && expired ? new Step.Fence(0, "the lease expired during the drain") : null;
-            case OBSERVE -> null;
+            case OBSERVE, ELECT, ELECT_FORCED, TAKE_OVER -> null;
         };
     }
 
@@ -196,6 +196,10 @@ final class FencingPolicy {
             @Nullable Step runningStep,
             long promotedNanos,
             long nowNanos) {
+        if (capabilities.positionKind().electsPrimary()) {
+            return null;
+        }
+
         long leaseEnd = leaseEndNanos(goal);
         long leaseNanos = AgentTimeouts.nanos(timeouts.leaseMillis());
         boolean leaseExpiring = leaseEnd == Long.MIN_VALUE || leaseEnd - nowNanos < leaseNanos / 2;

@@ -196,7 +196,11 @@ final class Reconciler {
             fencedPositionStale = true;
         }
         fencedPositionStale &= !current.fullResponse();
-        if (goal != null && before != null && isIdle() && before.instance().equals(current.instance())) {
+        if (goal != null
+                && before != null
+                && isIdle()
+                && !capabilities.positionKind().electsPrimary()
+                && before.instance().equals(current.instance())) {
             if (current.fullResponse() && state.writableEpoch() > 0 && state.writableEpoch() == goal.epoch()) {
                 acks.detectDrift(current, goal, requestedNanos, drifts);
             }
@@ -262,6 +266,10 @@ final class Reconciler {
     /** See {@link AgentCore#nextStep}. */
     @Nullable
     Step nextStep(Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
+        if (capabilities.positionKind().electsPrimary()) {
+            return nextShardStep(server, goal, nowNanos);
+        }
+
         if (goal != null) {
             eviction.update(server, goal, nowNanos);
         }
@@ -296,6 +304,35 @@ final class Reconciler {
         return step;
     }
 
+    /**
+     * The next step for a server whose cluster elects the primary. It is never fenced or repointed: that would stop a primary that was
+     * elected while the masters were unreachable.
+     */
+    private @Nullable Step nextShardStep(Observation server, @Nullable Goal goal, long nowNanos) {
+        if (goal == null
+                || !heartbeats.isGoalForCurrentProcess()
+                || !isIdle()
+                || !FencingPolicy.acceptsCommands(server)) {
+            return null;
+        }
+        if (goal.role() == TargetRole.PRIMARY && server.writable() && state.writableEpoch() != goal.epoch()) {
+            onWritesEnabled(goal.epoch(), 0, nowNanos);
+        }
+
+        Step step = switch (goal.role()) {
+            case SEALED -> state.sealedEpoch() == goal.epoch() ? null : new Step.Seal(goal.epoch());
+            case KILLED -> new Step.Kill(goal.epoch());
+            // Without a lease, the evidence for the election may be outdated.
+            case ELECT, ELECT_FORCED, TAKE_OVER ->
+                server.source() != null && lease.allows(goal.epoch(), nowNanos)
+                        ? new Step.Elect(goal.epoch(), goal.role(), Objects.requireNonNull(goal.source()))
+                        : null;
+            case OBSERVE, PRIMARY, REPLICA, FENCED, DRAINED, REBUILT -> null;
+        };
+        runningStep = step == null || isBackingOff(step, nowNanos) ? null : step;
+        return runningStep;
+    }
+
     /** See {@link AgentCore#fenceBeforeStop}. */
     Step.@Nullable Fence fenceBeforeStop(
             Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
@@ -309,7 +346,7 @@ final class Reconciler {
 
     private @Nullable Step desiredStep(Observation server, long fullResponseNanos, Goal goal, long nowNanos) {
         return switch (goal.role()) {
-            case OBSERVE -> null;
+            case OBSERVE, ELECT, ELECT_FORCED, TAKE_OVER -> null;
             // A fenced member is also sealed. Otherwise events from its old source and its own pending commits could
             // make it diverge from the new primary after its position was compared.
             case FENCED, SEALED -> state.sealedEpoch() == goal.epoch() ? donorStep(goal) : new Step.Seal(goal.epoch());
@@ -498,7 +535,7 @@ final class Reconciler {
                 awaitConfirmation(step, nowNanos);
             }
             case SERVE_REPLICAS -> servingReplicas = true;
-            case KILL, DISCONNECT_CLIENTS -> {}
+            case KILL, ELECT, DISCONNECT_CLIENTS -> {}
         }
     }
 

@@ -3,6 +3,7 @@ package org.haarbiter.agent.core;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.PromoteRequest;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.TargetRole;
 
 /** An idempotent command to the engine. */
 public sealed interface Step {
@@ -15,6 +16,7 @@ public sealed interface Step {
         SEAL,
         SERVE_REPLICAS,
         PROMOTE,
+        ELECT,
         FINISH_PROMOTION,
         FOLLOW,
         DISCONNECT_CLIENTS,
@@ -73,6 +75,14 @@ public sealed interface Step {
         @Override
         public Kind kind() {
             return Kind.PROMOTE;
+        }
+    }
+
+    /** See {@link org.haarbiter.agent.engine.Engine#elect}. */
+    record Elect(long epoch, TargetRole role, HostPort primary) implements Step {
+        @Override
+        public Kind kind() {
+            return Kind.ELECT;
         }
     }
 

@@ -519,6 +519,7 @@ public final class AgentLoop implements AutoCloseable {
             case SEAL -> "seal replication";
             case SERVE_REPLICAS -> "let other replicas catch up";
             case PROMOTE -> "promote with " + ((Step.Promote) step).request().requiredAcks() + " required acks";
+            case ELECT -> "request an election to replace " + ((Step.Elect) step).primary();
             case FINISH_PROMOTION -> "finish the promotion";
             case FOLLOW -> "replicate from " + ((Step.Follow) step).request().source();
             case DISCONNECT_CLIENTS -> "disconnect clients";
@@ -537,6 +538,7 @@ public final class AgentLoop implements AutoCloseable {
                     SEAL,
                     SERVE_REPLICAS,
                     PROMOTE,
+                    ELECT,
                     FINISH_PROMOTION,
                     FOLLOW,
                     DISCONNECT_CLIENTS,
@@ -574,6 +576,15 @@ public final class AgentLoop implements AutoCloseable {
                         ((Step.Promote) step).request(),
                         () -> !closed && core.hasLease(step.epoch(), ticker.nanos()),
                         timeout);
+            case ELECT -> {
+                Step.Elect elect = (Step.Elect) step;
+                engine.elect(
+                        elect.epoch(),
+                        elect.role(),
+                        elect.primary(),
+                        () -> !closed && core.hasLease(step.epoch(), ticker.nanos()),
+                        timeout);
+            }
             case FINISH_PROMOTION -> engine.finishPromotion(timeout);
             case FOLLOW -> engine.follow(((Step.Follow) step).request(), timeout);
             case DISCONNECT_CLIENTS -> {

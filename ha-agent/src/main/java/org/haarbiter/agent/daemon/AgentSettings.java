@@ -78,6 +78,12 @@ public record AgentSettings(
         Path stateDirectory = root.path("state-directory");
         TlsSettings tlsSettings = TlsSettings.readForArbiter(tls, null);
         EngineKind kind = root.oneOf("engine", EngineKind.class);
+        root.check(
+                kind != EngineKind.REDIS_CLUSTER || address.numeric(),
+                "address",
+                address.toString(),
+                "must be the IP address and port that the node announces, because Redis Cluster knows its nodes by IP address");
+
         // Read these before the server section: an engine's settings may reject the placeholder for an invalid value,
         // and no later key is then validated.
         MemberIdentity identity = new MemberIdentity(

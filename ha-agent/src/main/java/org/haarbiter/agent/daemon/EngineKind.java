@@ -6,6 +6,7 @@ import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
 import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
 import org.haarbiter.agent.engine.mysql.client.MysqlSettings;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.redis.RedisClusterSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.common.settings.SettingsSection;
 
@@ -14,6 +15,7 @@ enum EngineKind {
     MYSQL,
     MARIADB,
     REDIS,
+    REDIS_CLUSTER,
     ELASTICSEARCH;
 
     /** Reads the {@code server} section for this engine. */
@@ -22,6 +24,7 @@ enum EngineKind {
             case MYSQL -> new SqlEngineSettings(SqlDialect.MYSQL, MysqlSettings.read(section, context));
             case MARIADB -> new SqlEngineSettings(SqlDialect.MARIADB, MysqlSettings.read(section, context));
             case REDIS -> RedisSettings.read(section, context);
+            case REDIS_CLUSTER -> RedisClusterSettings.read(section, context);
             case ELASTICSEARCH -> ElasticsearchSettings.read(section, context);
         };
     }

@@ -135,9 +135,14 @@ final class StopHook {
      * @param probeTimeout the timeout for one probe
      * @param fenceTimeout the timeout for one fence attempt
      * @param timeout how long the hook keeps retrying
-     * @return true if the server is known not to accept writes
+     * @return true if the server is known not to accept writes, or needs no fence
      */
     static boolean fence(Engine engine, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
+        if (engine.capabilities().positionKind().electsPrimary()) {
+            LOG.info("leaving the server unchanged: its own cluster elects the primary");
+            return true;
+        }
+
         long start = System.nanoTime();
         boolean fenced = false;
         String problem = "";

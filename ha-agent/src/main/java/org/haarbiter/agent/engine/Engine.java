@@ -7,6 +7,7 @@ import java.util.function.BooleanSupplier;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ResourceUsage;
+import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.jspecify.annotations.Nullable;
 
@@ -122,6 +123,20 @@ public interface Engine extends AutoCloseable {
      *     throws
      */
     void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException;
+
+    /**
+     * Asks the server's own cluster to promote this replica, and waits until it is a primary. Only for engines whose servers
+     * {@linkplain org.haarbiter.common.model.position.PositionKind#electsPrimary elect their primary}.
+     *
+     * @param epoch the group's epoch; a repeated call with the same epoch only waits
+     * @param role the kind of {@linkplain TargetRole#isElection election}
+     * @param primary the server to replace; the call throws and changes nothing if it is not this replica's source
+     * @param leaseValid checked immediately before the request; if false, this method throws
+     */
+    default void elect(long epoch, TargetRole role, HostPort primary, BooleanSupplier leaseValid, Duration timeout)
+            throws EngineException {
+        throw new EngineException("the servers of engine " + capabilities().name() + " hold no elections");
+    }
 
     /**
      * Performs the work deferred until after writes are enabled, such as removing the old source and enabling events.

@@ -10,6 +10,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import org.haarbiter.agent.engine.elasticsearch.ElasticsearchSettings;
 import org.haarbiter.agent.engine.mysql.SqlEngineSettings;
 import org.haarbiter.agent.engine.mysql.client.SqlDialect;
+import org.haarbiter.agent.engine.redis.RedisClusterSettings;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsException;
@@ -170,6 +171,21 @@ class AgentSettingsTest {
         Path file = directory.resolve("sample.yaml");
         Files.writeString(file, sample);
         assertThat(AgentSettings.read(file).server()).isInstanceOf(RedisSettings.class);
+    }
+
+    @Test
+    void readsRedisClusterSampleAndRejectsHostName() throws IOException {
+        String sample = Files.readString(Path.of("../conf/ha-agent-redis-cluster.yaml"))
+                .replace(
+                        "/etc/ha-arbiter/agent-credentials.yaml",
+                        directory.resolve("agent.yaml").toString());
+        Path file = Files.writeString(directory.resolve("sample.yaml"), sample);
+        assertThat(AgentSettings.read(file).server()).isInstanceOf(RedisClusterSettings.class);
+
+        Files.writeString(file, sample.replace("10.0.1.21:6379", "cache1:6379"));
+        assertThatThrownBy(() -> AgentSettings.read(file))
+                .hasMessageContaining("cache1:6379")
+                .hasMessageContaining("IP address");
     }
 
     @Test

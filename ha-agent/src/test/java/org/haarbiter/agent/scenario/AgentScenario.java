@@ -61,6 +61,7 @@ final class AgentScenario {
     private long epoch = 1;
     private @Nullable AgentCore core;
     private String printedLease = "";
+    private PositionKind positionKind = PositionKind.MARIADB_GTID;
 
     /** Returns the scenario with its outputs regenerated. */
     static String run(String file, String text) {
@@ -205,11 +206,14 @@ final class AgentScenario {
                     completeInstance = parts[1].equals(AgentCore.LOST)
                             ? AgentCore.LOST
                             : ScenarioServer.instance(line.number(parts[1], "a process number"));
+                case "shard" ->
+                    positionKind =
+                            line.yesOrNo(parts[1], parts[0]) ? PositionKind.SHARD_OFFSET : PositionKind.MARIADB_GTID;
                 case "history-survives" -> survivesRestart = line.yesOrNo(parts[1], parts[0]);
                 default ->
                     throw line.error("unknown setting '" + parts[0]
                             + "' (known: session, known-epoch, slack, retry, confirm-timeout, eviction,"
-                            + " inherited-lease, complete-instance, history-survives)");
+                            + " inherited-lease, complete-instance, history-survives, shard)");
             }
         }
         start(
@@ -227,7 +231,7 @@ final class AgentScenario {
         printedLease = "";
         AgentCore started = new AgentCore(
                 IDENTITY,
-                new EngineCapabilities("mariadb", PositionKind.MARIADB_GTID, survivesRestart),
+                new EngineCapabilities("mariadb", positionKind, survivesRestart),
                 timeouts,
                 session,
                 new EpochStamp(0, knownEpoch, 0, 0, ""),
@@ -291,7 +295,7 @@ final class AgentScenario {
         TargetRole role = line.oneOf(TargetRole.class, line.argument(0, "role"), "role");
         HostPort source = null;
         String targetPosition = "";
-        long lease = role == TargetRole.PRIMARY ? 3_000 : 0;
+        long lease = role == TargetRole.PRIMARY || role.isElection() ? 3_000 : 0;
         int requiredAcks = 0;
         boolean sendsAcks = false;
         String position = null;

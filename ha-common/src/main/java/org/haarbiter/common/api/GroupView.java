@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param engine {@code mysql}, {@code mariadb} ...; empty if unknown
  * @param state the label of a {@link GroupState}
  * @param epoch the fencing token; 0 until the group is adopted
- * @param phase {@code steady}, {@code drilling}, {@code sealing}, {@code preparing}, {@code draining} or
+ * @param phase {@code steady}, {@code drilling}, {@code sealing}, {@code preparing}, {@code draining}, {@code electing} or
  *     {@code promoting}; {@code none} until the group is adopted
  * @param phaseDetail what the phase is waiting for; empty when steady
  * @param phaseMillis how long the responding master has seen the group in this phase

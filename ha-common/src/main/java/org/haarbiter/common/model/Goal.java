@@ -12,13 +12,14 @@ import org.jspecify.annotations.Nullable;
  * @param term the master's Raft term; an agent rejects goals with a term below the highest it has seen
  * @param epoch the group's fencing token; an agent rejects goals with an epoch below the highest it has seen
  * @param role the desired role
- * @param source the replication source of a {@link TargetRole#REPLICA}; otherwise null
+ * @param source the replication source of a {@link TargetRole#REPLICA}, or the primary that an election replaces; otherwise null
  * @param targetPosition the position that a {@link TargetRole#PRIMARY} must apply before it enables writes; empty for
  *     none. For a {@link TargetRole#REPLICA}, it means that a switch is waiting for this replica to catch up. For
  *     {@link TargetRole#SEALED}, it means that other replicas fetch this position from the member. For
  *     {@link TargetRole#REBUILT}, it is a position that the cloned data must contain and that cannot be reached
  *     otherwise
- * @param leaseMillis how long a primary may stay writable after it sent the acknowledged heartbeat; 0 for other roles
+ * @param leaseMillis how long a primary may stay writable after it sent the acknowledged heartbeat, or how long an election
+ *     may be started; 0 for other roles
  * @param requiredAcks the number of acks that each commit on a primary waits for; 0 for none
  * @param sendsAcks true if a replica acknowledges what it receives
  * @param primaryPosition the primary's last reported position; null if unknown. A replica that lost acknowledged

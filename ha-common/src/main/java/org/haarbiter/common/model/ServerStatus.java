@@ -1,5 +1,7 @@
 package org.haarbiter.common.model;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The state of a server and its process.
  *
@@ -10,17 +12,30 @@ package org.haarbiter.common.model;
  * @param serverId the server's persistent identity (MySQL server_uuid, MariaDB server_id); empty if unknown
  * @param version the version that the server reports
  * @param writable true if the server currently accepts client writes
+ * @param shard the server's status in a Redis Cluster; null for other engines, and until it is known
  */
 public record ServerStatus(
-        ServerState state, String detail, String instance, String serverId, String version, boolean writable) {
+        ServerState state,
+        String detail,
+        String instance,
+        String serverId,
+        String version,
+        boolean writable,
+        @Nullable ShardStatus shard) {
+
+    /** The status of a server that is not a Redis Cluster node. */
+    public ServerStatus(
+            ServerState state, String detail, String instance, String serverId, String version, boolean writable) {
+        this(state, detail, instance, serverId, version, writable, null);
+    }
     /** A copy with this state. A dead server is never writable. */
     public ServerStatus withState(ServerState newState, String reason) {
         return new ServerStatus(
-                newState, reason, instance, serverId, version, writable && newState != ServerState.DEAD);
+                newState, reason, instance, serverId, version, writable && newState != ServerState.DEAD, shard);
     }
 
     /** A copy with this writability. */
     public ServerStatus withWritable(boolean newWritable) {
-        return new ServerStatus(state, detail, instance, serverId, version, newWritable);
+        return new ServerStatus(state, detail, instance, serverId, version, newWritable, shard);
     }
 }

@@ -20,5 +20,16 @@ public enum TargetRole {
     /** Reject new writes but keep serving replicas: the first step of a switchover. */
     DRAINED,
     /** Kill the server for a drill. The lease is not renewed. */
-    KILLED
+    KILLED,
+    /** Replace the source as the primary of a Redis Cluster shard, with its consent: {@code CLUSTER FAILOVER}. */
+    ELECT,
+    /** Replace the source, whose process has exited, by the votes of the other primaries: {@code CLUSTER FAILOVER FORCE}. */
+    ELECT_FORCED,
+    /** Replace the source without any votes, which may lose acknowledged writes: {@code CLUSTER FAILOVER TAKEOVER}. */
+    TAKE_OVER;
+
+    /** True for the roles in which a replica asks Redis Cluster to promote it. */
+    public boolean isElection() {
+        return this == ELECT || this == ELECT_FORCED || this == TAKE_OVER;
+    }
 }

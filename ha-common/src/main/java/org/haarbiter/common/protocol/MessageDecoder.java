@@ -38,6 +38,7 @@ import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
@@ -172,7 +173,8 @@ public final class MessageDecoder {
                         bounded("report.instance", message.getInstance(), WireLimits.MAX_NAME),
                         bounded("report.server_id", message.getServerId(), WireLimits.MAX_NAME),
                         bounded("report.version", message.getVersion(), WireLimits.MAX_NAME),
-                        message.getWritable()),
+                        message.getWritable(),
+                        message.hasShard() ? shard(message.getShard()) : null),
                 new ReplicationStatus(
                         message.hasSource() ? hostPort("report.source", true, message.getSource()) : null,
                         message.getReceiving(),
@@ -245,6 +247,15 @@ public final class MessageDecoder {
                     ""));
         }
         return problems;
+    }
+
+    private static ShardStatus shard(ShardStatusMessage message) throws WireException {
+        return new ShardStatus(
+                bounded("report.shard.cluster", message.getCluster(), WireLimits.MAX_NAME),
+                (int) nonNegative("report.shard.primaries", message.getPrimaries()),
+                nonNegative("report.shard.config_epoch", message.getConfigEpoch()),
+                message.getServesSlots(),
+                message.getMigrating());
     }
 
     private static Severity severity(SeverityMessage message) {
@@ -505,11 +516,12 @@ public final class MessageDecoder {
             case POSITION_MARIADB_GTID -> PositionKind.MARIADB_GTID;
             case POSITION_REPLICATION_OFFSET -> PositionKind.REPLICATION_OFFSET;
             case POSITION_STREAM_OFFSETS -> PositionKind.STREAM_OFFSETS;
+            case POSITION_SHARD_OFFSET -> PositionKind.SHARD_OFFSET;
             case POSITION_UNSPECIFIED, UNRECOGNIZED ->
                 throw new WireException(
                         "report.position_kind",
                         number,
-                        "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets) or 4 (stream offsets)");
+                        "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets) or 65 (Redis Cluster offsets)");
         };
     }
 
@@ -535,7 +547,10 @@ public final class MessageDecoder {
             case ROLE_DRAINED -> TargetRole.DRAINED;
             case ROLE_REBUILT -> TargetRole.REBUILT;
             case ROLE_KILLED -> TargetRole.KILLED;
-            case UNRECOGNIZED -> throw new WireException("goal.role", number, "0 to 7");
+            case ROLE_ELECT -> TargetRole.ELECT;
+            case ROLE_ELECT_FORCED -> TargetRole.ELECT_FORCED;
+            case ROLE_TAKE_OVER -> TargetRole.TAKE_OVER;
+            case UNRECOGNIZED -> throw new WireException("goal.role", number, "0 to 7, or 65 to 67");
         };
     }
 

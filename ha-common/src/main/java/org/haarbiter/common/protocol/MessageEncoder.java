@@ -25,6 +25,7 @@ import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerChange;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
@@ -245,6 +246,15 @@ public final class MessageEncoder {
         if (preparation != null) {
             message.setPreparation(encode(preparation));
         }
+        ShardStatus shard = report.server().shard();
+        if (shard != null) {
+            message.setShard(ShardStatusMessage.newBuilder()
+                    .setCluster(shard.cluster())
+                    .setPrimaries(shard.primaries())
+                    .setConfigEpoch(shard.configEpoch())
+                    .setServesSlots(shard.servesSlots())
+                    .setMigrating(shard.migrating()));
+        }
         ClusterNode node = report.node();
         if (node != null) {
             message.setNode(encode(node));
@@ -431,6 +441,9 @@ public final class MessageEncoder {
             case DRAINED -> TargetRoleMessage.ROLE_DRAINED;
             case REBUILT -> TargetRoleMessage.ROLE_REBUILT;
             case KILLED -> TargetRoleMessage.ROLE_KILLED;
+            case ELECT -> TargetRoleMessage.ROLE_ELECT;
+            case ELECT_FORCED -> TargetRoleMessage.ROLE_ELECT_FORCED;
+            case TAKE_OVER -> TargetRoleMessage.ROLE_TAKE_OVER;
         };
     }
 
@@ -451,6 +464,7 @@ public final class MessageEncoder {
             case MARIADB_GTID -> PositionKindMessage.POSITION_MARIADB_GTID;
             case REPLICATION_OFFSET -> PositionKindMessage.POSITION_REPLICATION_OFFSET;
             case STREAM_OFFSETS -> PositionKindMessage.POSITION_STREAM_OFFSETS;
+            case SHARD_OFFSET -> PositionKindMessage.POSITION_SHARD_OFFSET;
         };
     }
 

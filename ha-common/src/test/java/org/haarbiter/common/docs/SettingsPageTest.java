@@ -17,7 +17,14 @@ class SettingsPageTest {
 
     /** Includes commented-out keys, which must be valid when a user enables them. */
     @ParameterizedTest
-    @ValueSource(strings = {"ha-master.yaml", "ha-agent.yaml", "ha-agent-redis.yaml", "ha-agent-elasticsearch.yaml"})
+    @ValueSource(
+            strings = {
+                "ha-master.yaml",
+                "ha-agent.yaml",
+                "ha-agent-redis.yaml",
+                "ha-agent-redis-cluster.yaml",
+                "ha-agent-elasticsearch.yaml"
+            })
     void samplesUseOnlyDocumentedKeys(String sample) throws IOException {
         assertThat(SettingsPage.documentedKeys()).containsAll(SettingsPage.keysOf(Path.of("..", "conf", sample)));
     }

@@ -34,6 +34,7 @@ import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
@@ -69,7 +70,15 @@ public final class RandomMessages {
                         text(100),
                         text(100),
                         text(WireLimits.MAX_NAME),
-                        random.nextBoolean()),
+                        random.nextBoolean(),
+                        kind.electsPrimary()
+                                ? new ShardStatus(
+                                        text(40),
+                                        random.nextInt(100),
+                                        random.nextInt(100),
+                                        random.nextBoolean(),
+                                        random.nextBoolean())
+                                : null),
                 new ReplicationStatus(
                         orNull(hostPort()),
                         random.nextBoolean(),
@@ -204,7 +213,7 @@ public final class RandomMessages {
                 switch (kind) {
                     case MYSQL_GTID -> "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-" + last;
                     case MARIADB_GTID -> "0-1-" + last + ",5-2-" + last;
-                    case REPLICATION_OFFSET -> "b7e2:" + 2 * last + ",a5f0:" + last;
+                    case REPLICATION_OFFSET, SHARD_OFFSET -> "b7e2:" + 2 * last + ",a5f0:" + last;
                     case STREAM_OFFSETS -> "orders-0:" + last + ",orders-1:" + 2 * last;
                 };
         };

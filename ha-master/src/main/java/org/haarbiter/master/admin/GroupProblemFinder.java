@@ -15,6 +15,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ReplicaConnections;
+import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.master.core.observed.EligibilityCheck;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -26,6 +27,7 @@ import org.haarbiter.master.core.rules.ObservationRule;
 import org.haarbiter.master.core.rules.Readiness;
 import org.haarbiter.master.core.rules.Remedy;
 import org.haarbiter.master.core.rules.Rule;
+import org.haarbiter.master.core.rules.ShardRules;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -102,6 +104,7 @@ final class GroupProblemFinder {
         if (pause != null) {
             problems.add(Views.pauseProblem("Automatic failover", pause, observed.pauseScope()));
         }
+        problems.addAll(observed.placementProblems());
         Problem cooldown = group == null ? null : Readiness.cooldown(snapshot);
         if (cooldown != null) {
             problems.add(cooldown);
@@ -221,6 +224,18 @@ final class GroupProblemFinder {
                             Severity.CRITICAL,
                             group.primary()
                                     + " is not known to be writable, and the pause blocks automatic failover."));
+        }
+        if (group.positionKind().electsPrimary()
+                && blocking == null
+                && !observed.isPrimaryWritable()
+                && !observed.isPrimarySeenByReplica()
+                && !observed.isInState(ServerState.RUNNING, group.primary())) {
+            problems.add(ShardRules.takeover(snapshot)
+                    .problem(
+                            ProblemCode.FAILOVER_BLOCKED,
+                            Severity.CRITICAL,
+                            group.primary()
+                                    + " is not known to have exited, so its failover is left to Redis Cluster."));
         }
         if (dns.state().equals("pending")) {
             problems.add(

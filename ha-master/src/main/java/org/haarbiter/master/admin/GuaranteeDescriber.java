@@ -51,9 +51,28 @@ final class GuaranteeDescriber {
             guarantees.add(replicaFailure(group));
             guarantees.add(doubleFailure(group, readiness, primaryFailure));
         }
+        if (group.positionKind().electsPrimary()) {
+            guarantees.addAll(shardGuarantees(group));
+            return guarantees;
+        }
         guarantees.add(agentFailure(group));
         guarantees.add(quorumLoss(group));
         return guarantees;
+    }
+
+    /** The failures in which a Redis Cluster shard depends on its cluster's own failover. */
+    private List<Guarantee> shardGuarantees(Group shard) {
+        String ownFailover =
+                "Redis Cluster fails over after cluster-node-timeout, if a majority of its primaries is left.";
+        return List.of(
+                new Guarantee(
+                        "Primary is hung or cut off",
+                        !observed.reachableReplicas().isEmpty(),
+                        "writes that " + shard.primary() + " accepts until cluster-node-timeout",
+                        false,
+                        ownFailover),
+                new Guarantee("Primary's agent fails", true, "fast failover", false, ownFailover),
+                new Guarantee("Masters lose quorum", true, "fast failover", false, ownFailover));
     }
 
     private Guarantee primaryFailure(Group adoptedGroup, Readiness ready) {
@@ -258,6 +277,10 @@ final class GuaranteeDescriber {
      * does not help then, because the agent enforces it.
      */
     String agentLossProtection(Group adoptedGroup) {
+        if (adoptedGroup.positionKind().electsPrimary()) {
+            return "not needed: without its agent, only Redis Cluster replaces " + adoptedGroup.primary();
+        }
+
         String primary = adoptedGroup.primary();
         WatchdogStatus watchdog = primaryWatchdog(adoptedGroup);
         String watchdogText = watchdog == null

@@ -214,7 +214,9 @@ final class MemberProblemFinder {
                 Problem.warning(
                         ProblemCode.SERVER_DOWN,
                         "The server has exited" + detail,
-                        "Check its error log and restart it. It starts read-only and rejoins automatically.");
+                        report.positionKind().electsPrimary()
+                                ? "Check its error log and restart it."
+                                : "Check its error log and restart it. It starts read-only and rejoins automatically.");
         };
     }
 
@@ -249,6 +251,10 @@ final class MemberProblemFinder {
     private void findRoleProblems(String role, ReceivedReport lastReport, List<Problem> found) {
         MemberReport report = lastReport.report();
         if (group == null) {
+            return;
+        }
+        if (group.positionKind().electsPrimary() && !role.equals("primary")) {
+            findShardReplicaProblems(group, report, found);
             return;
         }
         if (report.writable() && !role.equals("primary")) {
@@ -294,6 +300,32 @@ final class MemberProblemFinder {
             findReplicaProblems(group, lastReport, found);
         } else {
             found.add(outOfSyncProblem(group, lastReport));
+        }
+    }
+
+    /** The agents do not repair a Redis Cluster node, so the remedies differ from those for other replicas. */
+    private void findShardReplicaProblems(Group shard, MemberReport report, List<Problem> found) {
+        if (!(shard.phase() instanceof Phase.Steady) || !observed.isPrimaryWritable()) {
+            return;
+        }
+        if (report.writable()) {
+            found.add(
+                    Problem.critical(
+                            ProblemCode.SPLIT_BRAIN,
+                            "The node accepts writes, and so does " + shard.primary() + ".",
+                            "Compare CLUSTER NODES on both. If they serve the same slots, stop the one with the lower epoch. Otherwise correct 'group' in its agent's settings."));
+        } else if (!shard.primaryMember().address().equals(report.source())) {
+            found.add(
+                    Problem.warning(
+                            ProblemCode.WRONG_REPLICATION_SOURCE,
+                            "The replication source is " + (report.source() == null ? "none" : report.source())
+                                    + " instead of " + shard.primary() + ".",
+                            "If this persists, run CLUSTER REPLICATE on the node, or correct 'group' in its agent's settings."));
+        } else if (!report.receiving()) {
+            found.add(Problem.warning(
+                    ProblemCode.REPLICATION_RECEIVER_STOPPED,
+                    "The replica receives nothing from " + shard.primary() + ".",
+                    "Read the cause in the server's log."));
         }
     }
 

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -38,6 +39,13 @@ final class ObservedGroup {
         this.readiness = group == null ? null : Readiness.of(snapshot);
         this.reports = snapshot.reports();
         this.explanations = arbiter.explain(name, nowNanos, timestampMillis);
+    }
+
+    /** The placement problems of a Redis Cluster shard; empty for any other group. */
+    List<Problem> placementProblems() {
+        return group != null && group.positionKind().electsPrimary()
+                ? ShardProblemFinder.find(arbiter, group)
+                : List.of();
     }
 
     String name() {
@@ -167,6 +175,7 @@ final class ObservedGroup {
         }
         Rule expectedRule = switch (group.phase().kind()) {
             case DRAINING -> Rule.SELECT_SWITCHOVER_CANDIDATE;
+            case ELECTING -> Rule.SHARD_ELECTION;
             case DRILLING -> Rule.DRILL;
             case STEADY, SEALING, PREPARING, PROMOTING -> Rule.COMPLETE;
         };

@@ -33,6 +33,7 @@ public final class StateCodec {
             "sealing", Phase.Sealing.class,
             "preparing", Phase.Preparing.class,
             "draining", Phase.Draining.class,
+            "electing", Phase.Electing.class,
             "promoting", Phase.Promoting.class);
 
     private static final Map<String, Class<? extends Setting>> SETTINGS = Map.of(

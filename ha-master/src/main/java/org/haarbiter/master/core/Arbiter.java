@@ -144,7 +144,7 @@ public final class Arbiter {
             case SEALING -> switchLimiter.onFailoverStarted(group, nowNanos);
             case STEADY -> switchLimiter.onSwitchEnded(group.name());
             case DRILLING, PREPARING, DRAINING -> switchLimiter.onSwitchoverStarted(group.name());
-            case PROMOTING -> {}
+            case ELECTING, PROMOTING -> {}
         }
     }
 

@@ -414,7 +414,8 @@ final class GroupTracker {
             phaseSinceNanos = nowNanos;
             return false;
         }
-        boolean wasSwitchover = phase instanceof Phase.Preparing || phase instanceof Phase.Draining;
+        boolean wasSwitchover =
+                phase instanceof Phase.Preparing || phase instanceof Phase.Draining || phase instanceof Phase.Electing;
         if (wasSwitchover
                 && previous != null
                 && group.primary().equals(previous.primary())

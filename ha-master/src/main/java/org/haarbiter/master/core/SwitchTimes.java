@@ -51,7 +51,7 @@ final class SwitchTimes {
                 recordDuration(switchover ? "drained_micros" : "sealed_micros", startedNanos, decidedNanos);
                 recordDuration("candidate_committed_micros", decidedNanos, nowNanos);
             }
-            case STEADY, DRILLING -> {}
+            case STEADY, DRILLING, ELECTING -> {}
         }
     }
 

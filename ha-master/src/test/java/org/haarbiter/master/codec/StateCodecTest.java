@@ -19,6 +19,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
@@ -271,6 +272,8 @@ class StateCodecTest {
                 new FleetEntries.FailoversAcknowledged("g", "me", "seen", 12),
                 new SwitchEntries.CatchUpStarted(
                         "g", 3, new Phase.CatchUp("c", "", new TreeSet<>(List.of("b")), "proof"), "b", "behind", 12),
+                new SwitchEntries.ElectionStarted(
+                        "g", 3, new Phase.Electing("b", TargetRole.ELECT_FORCED, "07c3", 11), "exited", 12),
                 new SwitchEntries.CandidateSelected(
                         "g",
                         3,

@@ -27,6 +27,7 @@ import org.haarbiter.common.model.ServerChange.Method;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
+import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.scenario.ScenarioLine;
@@ -42,7 +43,7 @@ final class ScenarioAgent {
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " rebuilding, errant, blocker, unsupported, disk-full, warning, info, unreachable, denied, purged,"
-                    + " elected-term, nodes, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
+                    + " elected-term, nodes, config-epoch, migrating, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
 
     private final String group;
     private final String name;
@@ -99,6 +100,8 @@ final class ScenarioAgent {
     private String errantTransactions = "";
     private String purged = "";
     private long electedTerm;
+    private long configEpoch;
+    private boolean migrating;
     private List<String> nodes = List.of();
     private List<Problem> blockers = List.of();
     private List<Problem> problems = List.of();
@@ -143,6 +146,17 @@ final class ScenarioAgent {
     void killServer() {
         state = ServerState.DEAD;
         detail = "killed";
+    }
+
+    /** The agent of a Redis Cluster node, which is a primary if it has no source. */
+    static ScenarioAgent ofShard(String group, String name, @Nullable String source) {
+        ScenarioAgent agent = new ScenarioAgent(group, name);
+        agent.kind = PositionKind.SHARD_OFFSET;
+        agent.received = "a1:100";
+        agent.source = source == null ? null : address(source);
+        agent.receiving = source != null;
+        agent.writable = source == null;
+        return agent;
     }
 
     static HostPort address(String member) {
@@ -224,9 +238,11 @@ final class ScenarioAgent {
                     case "mysql" -> PositionKind.MYSQL_GTID;
                     case "mariadb" -> PositionKind.MARIADB_GTID;
                     case "redis" -> PositionKind.REPLICATION_OFFSET;
+                    case "redis-cluster" -> PositionKind.SHARD_OFFSET;
                     case "elasticsearch" -> PositionKind.STREAM_OFFSETS;
                     default ->
-                        throw line.error("engine is '" + value + "' (must be mysql, mariadb, redis or elasticsearch)");
+                        throw line.error("engine is '" + value
+                                + "' (must be mysql, mariadb, redis, redis-cluster or elasticsearch)");
                 };
             case "address" -> host = value;
             case "writable" -> writable = line.yesOrNo(value, setting);
@@ -290,6 +306,8 @@ final class ScenarioAgent {
             case "source-resolves-to" -> sourceAddresses = List.of(address(value));
             case "purged" -> purged = value;
             case "elected-term" -> electedTerm = line.number(value, "a term; 0 for another node");
+            case "config-epoch" -> configEpoch = line.number(value, "an epoch");
+            case "migrating" -> migrating = line.yesOrNo(value, setting);
             case "nodes" -> nodes = List.of(value.split(",", -1));
             case "peer-lease-requested" ->
                 leaseRequestMillis = line.millis(value, "the time since the last peer lease request");
@@ -364,6 +382,12 @@ final class ScenarioAgent {
                 writable = false;
                 receiving = false;
             }
+            case ELECT, ELECT_FORCED, TAKE_OVER -> {
+                configEpoch = goal.epoch();
+                writable = true;
+                source = null;
+                receiving = false;
+            }
             case DRAINED -> {
                 fencedEpoch = goal.epoch();
                 writableEpoch = 0;
@@ -410,6 +434,7 @@ final class ScenarioAgent {
                                     case MYSQL_GTID -> "mysql";
                                     case MARIADB_GTID -> "mariadb";
                                     case REPLICATION_OFFSET -> "redis";
+                                    case SHARD_OFFSET -> "redis-cluster";
                                     case STREAM_OFFSETS -> "elasticsearch";
                                 },
                                 kind,
@@ -420,7 +445,10 @@ final class ScenarioAgent {
                                 connected ? "process-" + process + "-of-" + name : "",
                                 serverId(member()),
                                 version,
-                                writable),
+                                writable,
+                                kind.electsPrimary()
+                                        ? new ShardStatus("cache", 3, configEpoch, source == null, migrating)
+                                        : null),
                         new ReplicationStatus(
                                 source,
                                 receiving,

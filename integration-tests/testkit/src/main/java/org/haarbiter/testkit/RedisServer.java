@@ -12,8 +12,8 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * A Redis (7.0 or newer) or Valkey server. It always starts fenced, as a replica of an unreachable address. Persistence
- * is off unless the spec's settings enable it, and authentication is required.
+ * A Redis (7.0 or newer) or Valkey server. Outside a Redis Cluster it starts fenced, as a replica of an unreachable address.
+ * Persistence is off unless the spec's settings enable it, and authentication is required.
  */
 public final class RedisServer extends ChildServer {
 
@@ -21,6 +21,11 @@ public final class RedisServer extends ChildServer {
     public static final String AGENT_ACL = "nocommands resetkeys resetchannels +ping +info +replicaof +client|id"
             + " +client|list +client|kill +client|pause +client|unpause +config|get +config|set +script|kill"
             + " +function|kill +bgsave +failover|abort +acl|dryrun +acl|list +subscribe &__sentinel__:hello";
+
+    /** The ACL of the agent's account on a Redis Cluster node, as listed in {@code docs/how-to/redis-cluster.md}. */
+    public static final String CLUSTER_AGENT_ACL =
+            "nocommands resetkeys resetchannels +info +client|id +config|get +acl|dryrun"
+                    + " +cluster|info +cluster|nodes +cluster|failover";
 
     /**
      * The ACL line of the default user. Login is disabled, but the user keeps all permissions because Redis replays its
@@ -46,7 +51,6 @@ public final class RedisServer extends ChildServer {
         StringBuilder text = new StringBuilder("""
                 daemonize no
                 protected-mode no
-                replicaof 127.0.0.1 1
                 repl-diskless-sync-delay 0
                 repl-ping-replica-period 1
                 repl-timeout 5
@@ -56,6 +60,8 @@ public final class RedisServer extends ChildServer {
                 save ""
                 appendonly no
                 """);
+        boolean clustered = spec().settings().contains("cluster-enabled yes");
+        text.append(clustered ? "" : "replicaof 127.0.0.1 1\n");
         text.append("bind ").append(address().host()).append('\n');
         text.append("port ").append(address().port()).append('\n');
         // Otherwise the primary, and through it the Sentinels, would list all replicas on one machine under the same
@@ -68,7 +74,7 @@ public final class RedisServer extends ChildServer {
         text.append("masterauth ").append(TestAccount.REPLICATION.password()).append('\n');
         text.append(DEFAULT_USER_ACL).append('\n');
         appendUser(text, TestAccount.ROOT, "~* &* +@all");
-        appendUser(text, TestAccount.AGENT, AGENT_ACL);
+        appendUser(text, TestAccount.AGENT, clustered ? CLUSTER_AGENT_ACL : AGENT_ACL);
         appendUser(text, TestAccount.REPLICATION, "nocommands resetkeys resetchannels +psync +replconf +ping");
         // Behind a virtual IP, a client reads a setting to tell which server it has reached.
         boolean wildcard = spec().settings().stream().anyMatch(line -> line.startsWith("bind *"));

@@ -27,6 +27,8 @@ final class RedisChangeLog {
             "CONFIG GET",
             "CLIENT ID",
             "CLIENT LIST",
+            "CLUSTER INFO",
+            "CLUSTER NODES",
             "ACL LIST",
             "ACL DRYRUN");
 

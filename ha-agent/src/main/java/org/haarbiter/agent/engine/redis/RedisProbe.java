@@ -1,25 +1,13 @@
 package org.haarbiter.agent.engine.redis;
 
-import java.io.IOException;
-import java.net.ConnectException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
-import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.disk.DiskCanary;
-import org.haarbiter.agent.engine.probe.ProbeException;
 import org.haarbiter.agent.engine.probe.RejectedConnections;
-import org.haarbiter.agent.engine.probe.ServerMonitor;
-import org.haarbiter.agent.engine.probe.ServerProbe;
 import org.haarbiter.agent.process.ExitHandler;
-import org.haarbiter.agent.process.ProcessTable;
-import org.haarbiter.agent.process.ServerProcess;
-import org.haarbiter.agent.process.UnixSocket;
-import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.AckStatus;
 import org.haarbiter.common.model.Eligibility;
 import org.haarbiter.common.model.Problem;
@@ -30,36 +18,23 @@ import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.Severity;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Probes a Redis server and interprets the response. One thread probes; any thread may read the results. */
-final class RedisProbe implements ServerProbe<RedisProcess> {
+final class RedisProbe extends RedisServerProbe {
     static final String CLUSTER_REJECTION =
             "The server is a Redis Cluster node (cluster-enabled yes). Redis Cluster elects its own primaries and rejects REPLICAOF.";
 
-    private static final Logger LOG = LoggerFactory.getLogger(RedisProbe.class);
-
     private static final int LINK_DOWN_SECONDS = 5;
-    private static final Pattern PROGRAM = Pattern.compile("(redis|valkey).*server.*");
-    private static final int ERROR_BYTES = 128;
-
-    /** How long to wait for the error from a server at {@code maxclients}. Any other server sends nothing. */
-    private static final long ERROR_WAIT_NANOS = 50_000_000;
 
     static final List<String[]> PROBE_COMMANDS = List.<String[]>of(ServerInfo.COMMAND, LiveSettings.COMMAND);
 
     private final RedisSettings settings;
-    private final RedisConnections connections;
-    private final ExitHandler exitHandler;
     private final RedisHousekeeper housekeeper;
     private final PersistenceLossEstimator lossEstimator;
     private final SourceNames sourceNames;
-    private final LastContactTracker lastContact = new LastContactTracker();
     private final RejectedConnections rejectedConnections = new RejectedConnections("maxclients");
     private volatile @Nullable ServerInfo latestInfo;
-    private final ServerMonitor<RedisProcess> monitor;
 
     /** The failed replicated commands of the attached process. */
     private volatile ReplicationErrorCounter replicationErrors = new ReplicationErrorCounter();
@@ -74,34 +49,21 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     /** How often a primary pings its replicas when it isn't drained. */
     private volatile int pingSeconds = 1;
 
-    /** Confined to the probe thread. */
-    private @Nullable RedisConnection probeConnection;
-
     RedisProbe(
             RedisSettings settings,
             RedisConnections connections,
             ExitHandler exitHandler,
             RedisHousekeeper housekeeper,
             PersistenceLossEstimator lossEstimator) {
+        super(settings, connections, exitHandler, PROBE_COMMANDS);
         this.settings = settings;
-        this.connections = connections;
-        this.exitHandler = exitHandler;
         this.housekeeper = housekeeper;
         this.lossEstimator = lossEstimator;
         this.sourceNames = new SourceNames(settings.stateDirectory());
-        this.monitor = new ServerMonitor<>(
-                settings.address(),
-                this,
-                settings.timeouts().probeTimeoutMillis(),
-                settings.timeouts().busyTimeoutMillis());
     }
 
     SourceNames sourceNames() {
         return sourceNames;
-    }
-
-    ServerMonitor<RedisProcess> monitor() {
-        return monitor;
     }
 
     /**
@@ -126,184 +88,16 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
     }
 
     @Override
-    public WatchedProcess process(RedisProcess server) {
-        return server.process();
-    }
-
-    @Override
-    public void connect(long deadlineNanos) throws ProbeException {
-        RedisConnection connection = probeConnection;
-        if (connection == null) {
-            try {
-                connection = connections.connect(deadlineNanos);
-            } catch (ConnectException e) {
-                throw ProbeException.notListening(
-                        monitor.server() != null
-                                ? String.valueOf(e.getMessage())
-                                : "no server is listening at " + settings.address() + " (" + e.getMessage()
-                                        + "): start the server");
-            } catch (IOException e) {
-                checkConnectionLimit(deadlineNanos);
-                throw ProbeException.unreachable("cannot connect to " + settings.address() + ": " + e.getMessage());
-            }
-            probeConnection = connection;
-        }
-        if (!connection.isReady()) {
-            login(connection, deadlineNanos);
-        }
-    }
-
-    /**
-     * Throws if the server is at {@code maxclients}. Its TLS port then closes connections before the handshake without
-     * an error, but its Unix socket sends the error on connect.
-     */
-    private void checkConnectionLimit(long deadlineNanos) throws ProbeException {
-        Path socket = settings.socket();
-        if (socket == null || settings.tls() == null) {
-            return;
-        }
-        try (UnixSocket peer = UnixSocket.connect(socket)) {
-            byte[] bytes = new byte[ERROR_BYTES];
-            long now = System.nanoTime();
-            int count = peer.read(bytes, 0, bytes.length, now + Math.min(ERROR_WAIT_NANOS, deadlineNanos - now));
-            String error = new String(bytes, 0, count, StandardCharsets.UTF_8).strip();
-            if (error.startsWith("-ERR max number of clients")) {
-                throw atConnectionLimit(error.substring(1));
-            }
-        } catch (IOException e) {
-            LOG.debug("checking at {} whether the server is at maxclients: {}", socket, e.toString());
-        }
-    }
-
-    static String versionRejection(String version) {
-        return "Redis " + version + " is not supported (must be 7.0 or newer).";
-    }
-
-    private static ProbeException atConnectionLimit(String error) {
-        return ProbeException.loginRejected(
-                ServerState.REJECTING, "even the agent cannot connect (" + error + "): raise maxclients");
-    }
-
-    private void login(RedisConnection connection, long deadlineNanos) throws ProbeException {
-        try {
-            connection.login(deadlineNanos);
-        } catch (RedisException e) {
-            if (e.kind() != RedisException.Kind.REJECTED) {
-                throw toProbeException(e);
-            }
-            // AUTH takes a user name since Redis 6, and the version cannot be queried without a login.
-            if (String.valueOf(e.getMessage()).contains("wrong number of arguments")) {
-                throw ProbeException.loginRejected(ServerState.UNKNOWN, versionRejection("5 or older"));
-            }
-            throw e.tooManyClients()
-                    ? atConnectionLimit(String.valueOf(e.getMessage()))
-                    : ProbeException.loginRejected(
-                            ServerState.UNKNOWN,
-                            "the agent cannot log in as " + settings.agent().user() + " (" + e.code()
-                                    + "): check user and password in " + settings.credentialsFile()
-                                    + ", or run ACL SETUSER "
-                                    + settings.agent().user() + " on >PASSWORD");
-        }
-    }
-
-    @Override
-    public void send() throws ProbeException {
-        try {
-            Objects.requireNonNull(probeConnection).send(PROBE_COMMANDS);
-        } catch (RedisException e) {
-            throw toProbeException(e);
-        }
-    }
-
-    @Override
-    public Observation read(long deadlineNanos) throws ProbeException {
-        List<Object> responses;
-        try {
-            RedisConnection connection = Objects.requireNonNull(probeConnection);
-            responses = connection.await(deadlineNanos);
-            if (responses.get(0) instanceof JedisDataException error
-                    && String.valueOf(error.getMessage()).contains("ERR syntax error")) {
-                // Before Redis 7, INFO takes at most one section. The version is needed to reject such a server.
-                connection.send(List.of(new String[] {"INFO"}, LiveSettings.COMMAND));
-                responses = connection.await(deadlineNanos);
-            }
-            RedisConnection.check(responses.get(0));
-        } catch (RedisException e) {
-            throw toProbeException(e);
-        }
-        ServerInfo info = ServerInfo.parse(RedisConnection.text(responses.get(0)));
-        attachProcess(info);
-        Observation observation = buildObservation(info, responses.get(1), true);
-        monitor.recordWritable(observation.writable());
-        return observation;
-    }
-
-    /** Identifies the process that sent this response. */
-    private void attachProcess(ServerInfo info) throws ProbeException {
-        RedisProcess known = monitor.server();
-        if (known != null && known.runId().equals(info.instance().id()) && monitor.isAlive()) {
-            return;
-        }
-        Path socket = settings.socket();
-        try {
-            int pid = info.instance().processId();
-            if (socket != null) {
-                try (UnixSocket peer = UnixSocket.connect(socket)) {
-                    int creator = peer.peerPid();
-                    // The socket's creator may be a proxy or a service manager.
-                    if (isServer(creator, pid)) {
-                        pid = creator;
-                    }
-                }
-            }
-            if (!isServer(pid, info.instance().processId())) {
-                throw unidentifiedProcess(
-                        "process " + pid + ", which INFO reports, is not a Redis or Valkey server on this host: run the"
-                                + " agent in the server's pid namespace, or set 'socket' to the server's own Unix socket");
-            }
-            ServerProcess process = ServerProcess.of(pid);
-            if (!isListening(process)) {
-                process.close();
-                throw unidentifiedProcess(
-                        socket == null
-                                ? "process " + pid + ", which INFO reports, does not listen at " + settings.address()
-                                        + ": set 'socket' to the server's Unix socket"
-                                : "the server at " + socket + " does not listen on port "
-                                        + settings.address().port()
-                                        + ": 'address' must use the server's own port, not a mapped one");
-            }
-            if (known != null && known.instance().equals(process.instance()) && !monitor.isAlive()) {
-                process.close();
-                throw ProbeException.connectionLost(
-                        "the exiting server's sockets accept connections until its memory is freed");
-            }
-            attach(new RedisProcess(process, info.instance().id()));
-        } catch (IOException e) {
-            throw unidentifiedProcess("cannot identify the server's process: " + e.getMessage());
-        }
-    }
-
-    /** A sandbox with PrivateUsers, like that of Debian's unit, hides the server's descriptors even from its own user. */
-    private boolean isListening(ServerProcess process) throws IOException {
-        return process.listensAt(settings.address().port(), "server");
-    }
-
-    private static boolean isServer(int pid, int reportedPid) throws IOException {
-        return ProcessTable.isRunning(pid, PROGRAM) && ProcessTable.namespacePid(pid) == reportedPid;
-    }
-
-    private ProbeException unidentifiedProcess(String message) {
-        disconnect();
-        return ProbeException.rejected(ServerState.UNKNOWN, message);
-    }
-
-    private void attach(RedisProcess server) {
-        monitor.attach(server);
+    void onAttached() {
         lastSettings = null;
         rejectedConnections.reset();
         replicationErrors = new ReplicationErrorCounter();
         housekeeper.reset();
-        exitHandler.watch(server.process());
+    }
+
+    @Override
+    Observation interpret(ServerInfo info, List<Object> responses) {
+        return buildObservation(info, responses.get(1), true);
     }
 
     /**
@@ -313,7 +107,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
      */
     private Observation buildObservation(ServerInfo info, Object configReply, boolean onProbeThread) {
         latestInfo = info;
-        RedisProcess server = Objects.requireNonNull(monitor.server());
+        RedisProcess server = Objects.requireNonNull(monitor().server());
         String version = info.instance().version();
         if (!ServerVersion.isAtLeast(version, 7, 0, 0)) {
             return Observation.ofUnsupportedVersion(
@@ -333,7 +127,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             blockers.add(Problem.critical(
                     ProblemCode.SERVER_MODE_UNSUPPORTED,
                     CLUSTER_REJECTION,
-                    "Stop this agent. The arbiter manages only servers with 'cluster-enabled no'."));
+                    "Set 'engine: redis-cluster' in the agent's settings."));
         }
         LiveSettings config;
         if (configReply instanceof JedisDataException error) {
@@ -351,7 +145,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
             }
         }
         if (onProbeThread) {
-            lastContact.update(info, System.nanoTime());
+            lastContact().update(info, System.nanoTime());
             replicationErrors.update(info);
             housekeeper.trackResync(info);
             rejectedConnections.update(info.clients().rejected());
@@ -431,7 +225,7 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
                         position,
                         position,
                         hasSource && info.link().up() ? 0 : -1,
-                        hasSource ? lastContact.lastSeenMillis(System.nanoTime()) : -1),
+                        hasSource ? lastContact().lastSeenMillis(System.nanoTime()) : -1),
                 new AckStatus(
                         info.syncReplicaCount(maxLagSeconds),
                         config == null ? 0 : config.requiredAcks(),
@@ -496,77 +290,12 @@ final class RedisProbe implements ServerProbe<RedisProcess> {
      */
     @Nullable
     Observation toObservation(RedisProcess server, List<Object> responses) {
-        if (monitor.lastRunning(server.instance()) == null
+        if (monitor().lastRunning(server.instance()) == null
                 || responses.get(0) instanceof JedisDataException
                 || responses.get(1) instanceof JedisDataException) {
             return null;
         }
         return buildObservation(ServerInfo.parse(RedisConnection.text(responses.get(0))), responses.get(1), false);
-    }
-
-    private ProbeException toProbeException(RedisException e) {
-        String message = String.valueOf(e.getMessage());
-        return switch (e.kind()) {
-            case CONNECTION_LOST -> ProbeException.connectionLost("the agent's connection was lost: " + message);
-            case NO_RESPONSE -> {
-                attachUnresponsiveProcess();
-                yield ProbeException.timeout(message);
-            }
-            case REJECTED ->
-                e.hasCode("BUSY")
-                        ? ProbeException.rejected(
-                                ServerState.REJECTING, "the server is busy with a script (" + message + ")")
-                        : ProbeException.rejected(
-                                ServerState.UNKNOWN,
-                                AclRequirements.rejectionProblem(
-                                                "INFO",
-                                                "",
-                                                message,
-                                                settings.agent().user())
-                                        .toString());
-        };
-    }
-
-    /**
-     * Uses the Unix socket to identify a process that accepts connections but has never responded, so that it can be
-     * fenced.
-     */
-    private void attachUnresponsiveProcess() {
-        Path socket = settings.socket();
-        if (socket == null || monitor.isAlive()) {
-            return;
-        }
-        RedisProcess before = monitor.server();
-        try (UnixSocket peer = UnixSocket.connect(socket)) {
-            ServerProcess process = ServerProcess.of(peer.peerPid());
-            boolean same = before != null && before.instance().equals(process.instance());
-            if (same || !ProcessTable.isRunning(process.pid(), PROGRAM) || !isListening(process)) {
-                process.close();
-            } else {
-                attach(new RedisProcess(process, ""));
-            }
-        } catch (IOException e) {
-            LOG.debug("cannot identify the process of an unresponsive server: {}", e.toString());
-        }
-    }
-
-    @Override
-    public void disconnect() {
-        RedisConnection current = probeConnection;
-        probeConnection = null;
-        if (current != null) {
-            current.close();
-        }
-    }
-
-    @Override
-    public void recheckProcess() {
-        exitHandler.recheck();
-    }
-
-    @Override
-    public long sourceLastSeenMillis(Observation last) {
-        return last.source() == null ? -1 : lastContact.lastSeenMillis(System.nanoTime());
     }
 
     /** The problems that one response shows, as a modifiable list. */

@@ -11,7 +11,17 @@ public enum PositionKind {
     /** Redis replication IDs and offsets: {@code ID:OFFSET,OLD-ID:OFFSET}. */
     REPLICATION_OFFSET,
     /** The applied offsets of a message stream's partitions: {@code orders-0:1234,orders-1:99}. */
-    STREAM_OFFSETS;
+    STREAM_OFFSETS,
+    /** As {@link #REPLICATION_OFFSET}, in one shard of a Redis Cluster. */
+    SHARD_OFFSET;
+
+    /**
+     * Whether the servers elect their primary themselves, as in Redis Cluster. The arbiter then records the outcome and can request an
+     * election, but never fences or repoints a server.
+     */
+    public boolean electsPrimary() {
+        return this == SHARD_OFFSET;
+    }
 
     /**
      * The maximum number of acks that a commit can wait for. MariaDB semi-sync supports only one. 0 if the server never
@@ -21,7 +31,7 @@ public enum PositionKind {
         return switch (this) {
             case MYSQL_GTID -> 64;
             case MARIADB_GTID -> 1;
-            case REPLICATION_OFFSET, STREAM_OFFSETS -> 0;
+            case REPLICATION_OFFSET, STREAM_OFFSETS, SHARD_OFFSET -> 0;
         };
     }
 
@@ -68,7 +78,7 @@ public enum PositionKind {
     public String unit() {
         return switch (this) {
             case MYSQL_GTID, MARIADB_GTID -> "transactions";
-            case REPLICATION_OFFSET -> "bytes";
+            case REPLICATION_OFFSET, SHARD_OFFSET -> "bytes";
             case STREAM_OFFSETS -> "messages";
         };
     }
@@ -78,7 +88,7 @@ public enum PositionKind {
      * Redis does. Its data must be saved first.
      */
     public boolean resyncsAutomatically() {
-        return this == REPLICATION_OFFSET;
+        return this == REPLICATION_OFFSET || this == SHARD_OFFSET;
     }
 
     /**
@@ -90,7 +100,7 @@ public enum PositionKind {
         return switch (this) {
             case MYSQL_GTID -> MysqlGtidSet.parse(text);
             case MARIADB_GTID -> MariadbGtidSet.parse(text);
-            case REPLICATION_OFFSET -> ReplicationOffset.parse(text);
+            case REPLICATION_OFFSET, SHARD_OFFSET -> ReplicationOffset.parse(text);
             case STREAM_OFFSETS -> StreamOffsets.parse(text);
         };
     }

@@ -189,7 +189,7 @@ public final class CommandValidator {
                     "drills: kill is not supported for clustered members, which survive the loss of a node (must be none or switchover)";
         }
         if (problem == null) {
-            problem = durability == Durability.BOUNDED
+            problem = durability == Durability.BOUNDED && !kind.electsPrimary()
                     ? snapshot.timeouts().lagLimitProblem(maxLagMillis)
                     : DefaultPolicies.problem(kind, durability);
         }

@@ -94,6 +94,11 @@ final class MemberCommands {
     }
 
     static CommandOutcome fence(GroupSnapshot snapshot, Group group, AdminCommand.Fence command) {
+        if (group.positionKind().electsPrimary()) {
+            return CommandOutcome.rejected("a Redis Cluster node cannot be fenced (hactl downtime " + group.name() + " "
+                    + command.member() + " --reason ... keeps the arbiter from promoting it)");
+        }
+
         String name = command.member();
         Member member = group.members().get(name);
         if (member == null) {
@@ -223,6 +228,11 @@ final class MemberCommands {
     }
 
     static CommandOutcome rebuild(GroupSnapshot snapshot, Group group, AdminCommand.Rebuild command) {
+        if (group.positionKind().electsPrimary()) {
+            return CommandOutcome.rejected(
+                    "a Redis Cluster node cannot be rebuilt: it resynchronizes with its primary automatically");
+        }
+
         ReceivedReport lastReport = snapshot.reportOf(command.member());
         Member newMember = group.members().containsKey(command.member()) ? null : newMember(snapshot, lastReport);
         Member member = group.members().getOrDefault(command.member(), newMember);

@@ -19,6 +19,7 @@ import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.rules.GoalPlanner;
 import org.haarbiter.master.core.rules.LogRecovery;
 import org.haarbiter.master.core.rules.Readiness;
+import org.haarbiter.master.core.rules.ShardRules;
 import org.haarbiter.master.core.rules.SwitchoverInitiator;
 import org.haarbiter.master.core.rules.Verdict;
 import org.haarbiter.master.core.state.DrillPolicy;
@@ -389,6 +390,12 @@ final class SwitchCommands {
             @Nullable String target,
             boolean acceptDataLoss,
             AdminCommand command) {
+        String shardBlocker =
+                group.positionKind().electsPrimary() ? ShardRules.failoverBlocker(snapshot, acceptDataLoss) : null;
+        if (shardBlocker != null) {
+            return CommandOutcome.rejected(shardBlocker);
+        }
+
         String unleasedWriter = snapshot.unleasedWriter();
         if (unleasedWriter != null) {
             return CommandOutcome.rejected(unleasedWriter + " (start its agent)");

@@ -45,10 +45,23 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
 
     /** The reason why groups with this position kind cannot have this durability; null if they can. */
     public static @Nullable String problem(PositionKind kind, Durability durability) {
+        if (kind.electsPrimary() && durability != Durability.AVAILABLE) {
+            return "Redis Cluster also promotes replicas without the arbiter, so the loss of a shard cannot be limited (must be available)";
+        }
         return durability == Durability.LOSSLESS ? kind.losslessUnsupportedReason() : null;
     }
 
     public Policy of(PositionKind kind) {
+        if (kind.electsPrimary()) {
+            return new Policy(
+                    Durability.AVAILABLE,
+                    0,
+                    0,
+                    asynchronous.onNoSyncReplica(),
+                    asynchronous.priority(),
+                    asynchronous.drills(),
+                    asynchronous.promotion());
+        }
         if (kind.streamed()) {
             return streamed;
         }

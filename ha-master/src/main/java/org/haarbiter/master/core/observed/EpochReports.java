@@ -122,6 +122,10 @@ public final class EpochReports {
         if (confirmed) {
             return false;
         }
+        if (group.positionKind().electsPrimary()) {
+            // Redis Cluster changes the roles without the masters.
+            return false;
+        }
         SortedMap<String, EpochStamp> stamps = stamps();
         boolean noStamps = newest(stamps).epoch() == 0;
         return agents.values().stream().anyMatch(agent -> {

@@ -122,6 +122,10 @@ public final class GoalPlanner {
         if (group == null) {
             return observeGoal(term, 0, "the group is not adopted yet");
         }
+        if (group.positionKind().electsPrimary()) {
+            return ShardRules.goal(group, lastReport, reports, term, timeouts);
+        }
+
         Member member = group.members().get(lastReport.report().member());
         if (member == null) {
             // Fence a replica of an old primary so that its position is final. Nothing is known about any other server.

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.rules;
 import java.util.function.Function;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
 import org.jspecify.annotations.Nullable;
 
 /** The leader's rules for a group, as an ordered table. Evaluation stops at the first rule that fires or blocks. */
@@ -19,6 +20,12 @@ public enum Rule {
     UNMANAGED_ACKS(
             "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
             UnmanagedAcksRule::check),
+    SHARD_ELECTED(
+            "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Such a group is never fenced or repointed, and its primary is not replaced for being hung or unreachable.",
+            ShardRules::checkElected),
+    SHARD_ELECTION(
+            "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited, and skips the vote only if an operator accepts data loss.",
+            ShardRules::checkElection),
     COMPLETE(
             "A switch is complete when the new primary reports that it is writable at the switch's epoch.",
             PromotionRules::checkComplete),
@@ -126,7 +133,10 @@ public enum Rule {
 
     /** The rule's verdict, a pure function of the snapshot. Every rule but {@link #ADOPT} needs an adopted group. */
     public Verdict check(GroupSnapshot snapshot) {
-        return check.apply(snapshot);
+        Group group = snapshot.group();
+        Verdict forShard =
+                group != null && group.positionKind().electsPrimary() ? ShardRules.override(this, snapshot) : null;
+        return forShard != null ? forShard : check.apply(snapshot);
     }
 
     /** The first verdict that fires or blocks; null if every rule is skipped. */

@@ -96,6 +96,11 @@ public final class SwitchoverInitiator {
             return CommandOutcome.rejected(name + " is not replicating from " + group.primary() + ": it is "
                     + snapshot.describe(name, candidate));
         }
+        String shardBlocker =
+                group.positionKind().electsPrimary() ? ShardRules.switchoverBlocker(snapshot, name) : null;
+        if (shardBlocker != null) {
+            return CommandOutcome.rejected(shardBlocker);
+        }
         return CommandOutcome.accepted(
                 preparation(snapshot, name, actor, reason),
                 "switchover of group '" + group.name() + "' from " + group.primary() + " to " + name + " started");
@@ -123,7 +128,9 @@ public final class SwitchoverInitiator {
             GroupSnapshot snapshot, String candidate, String actor, String reason) {
         Group group = snapshot.adopted();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        boolean hasSpareReplica = primary != null && primary.report().syncReplicas() > group.requiredAcks();
+        boolean hasSpareReplica = primary != null
+                && !group.positionKind().electsPrimary()
+                && primary.report().syncReplicas() > group.requiredAcks();
         String repointedReplica = !hasSpareReplica || TransitionRules.drainsToAllReplicas(snapshot, candidate)
                 ? null
                 : snapshot.reachableReplicas().stream()

@@ -339,7 +339,7 @@ public record Group(
     public long nextEpoch() {
         return switch (phase.kind()) {
             case PREPARING, DRILLING -> epoch + 1;
-            case STEADY, SEALING, DRAINING, PROMOTING -> epoch;
+            case STEADY, SEALING, DRAINING, ELECTING, PROMOTING -> epoch;
         };
     }
 

@@ -3,6 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
 /** The switch phase of a group. Each phase is committed to the log before agents are told to act on it. */
@@ -15,6 +16,7 @@ public sealed interface Phase {
         SEALING,
         PREPARING,
         DRAINING,
+        ELECTING,
         PROMOTING
     }
 
@@ -24,7 +26,7 @@ public sealed interface Phase {
     /** True if the old primary must not accept writes, and its successor has not been selected yet. */
     default boolean isSelectingCandidate() {
         return switch (kind()) {
-            case SEALING, DRAINING -> true;
+            case SEALING, DRAINING, ELECTING -> true;
             case STEADY, DRILLING, PREPARING, PROMOTING -> false;
         };
     }
@@ -112,6 +114,38 @@ public sealed interface Phase {
         @Override
         public Kind kind() {
             return Kind.DRAINING;
+        }
+    }
+
+    /**
+     * A replica of a Redis Cluster shard asks its cluster to promote it. The group keeps its primary until a member reports the outcome.
+     *
+     * @param role the kind of {@linkplain TargetRole#isElection election}
+     * @param cluster see {@link org.haarbiter.common.model.ShardStatus#cluster}
+     * @param startedAtMillis the leader's wall clock at the start
+     */
+    record Electing(String candidate, TargetRole role, String cluster, long startedAtMillis) implements Phase {
+        /** Redis Cluster abandons a requested election after this time. */
+        public static final long TIMEOUT_MILLIS = 5_000;
+
+        @Override
+        public Kind kind() {
+            return Kind.ELECTING;
+        }
+
+        /**
+         * Another group of the same Redis Cluster whose election may still be running; null if there is none. Concurrent elections
+         * compete for one epoch, and the loser may not retry for four node timeouts.
+         */
+        public @Nullable String competitor(ClusterState state) {
+            for (Group other : state.groups().values()) {
+                if (other.phase() instanceof Electing running
+                        && running.cluster.equals(cluster)
+                        && Math.abs(startedAtMillis - running.startedAtMillis) < TIMEOUT_MILLIS) {
+                    return other.name();
+                }
+            }
+            return null;
         }
     }
 

@@ -334,6 +334,32 @@ public final class SwitchEntries {
         }
     }
 
+    /** A replica of a Redis Cluster shard may request its election. Has no effect while another shard of that cluster holds one. */
+    @LogEntry.Kind("election-started")
+    public record ElectionStarted(
+            String group, long epoch, Phase.Electing election, String reason, long timestampMillis) implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            if (current == null
+                    || current.epoch() != epoch
+                    || !(current.phase() instanceof Phase.Sealing || current.phase() instanceof Phase.Draining)
+                    || election.competitor(state) != null) {
+                return state;
+            }
+            return state.with(
+                    current.withPhase(election),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            "election-started",
+                            "arbiter",
+                            reason,
+                            details("candidate", election.candidate())));
+        }
+    }
+
     /**
      * The next primary is selected. From here on only this candidate may get a lease.
      *
@@ -467,7 +493,9 @@ public final class SwitchEntries {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group current = state.group(group);
-            if (current == null || current.epoch() != epoch || !(current.phase() instanceof Phase.Draining)) {
+            if (current == null
+                    || current.epoch() != epoch
+                    || !(current.phase() instanceof Phase.Draining || current.phase() instanceof Phase.Electing)) {
                 return state;
             }
             String message = abortMessage(current, cause);

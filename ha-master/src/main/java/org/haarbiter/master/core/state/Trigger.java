@@ -14,6 +14,8 @@ public enum Trigger {
     PRIMARY_UNREACHABLE,
     /** The primary is healthy, but its commits wait because no replica can connect to it. */
     PRIMARY_ISOLATED,
+    /** Redis Cluster has promoted another member without a request from the masters. */
+    SHARD_ELECTED,
     /** The selected candidate failed before it became writable. */
     CANDIDATE_LOST,
     /** The primary failed while it was drained for a switchover. */

@@ -1,0 +1,18 @@
+# Agent for one Redis Cluster node: scripts/ha-agent --config ha-agent-redis-cluster.yaml
+# The general keys are described in ha-agent.yaml; see also docs/how-to/redis-cluster.md.
+
+group: cache-1                      # the shard: the same for a primary and its replicas
+member: cache-1-a                   # this node, unique in its group
+site: north                         # the data centre
+address: "10.0.1.21:6379"           # the node's IP address and port, as CLUSTER NODES shows them
+agent-address: "10.0.1.21:7401"     # where the agents of the group's other members reach this one
+
+masters: ["10.0.1.11:7201", "10.0.2.11:7201", "10.0.3.11:7201"]
+state-directory: /var/lib/ha-arbiter/agent
+metrics: "127.0.0.1:9101"
+
+timing: {profile: normal}           # the same as the masters'
+
+engine: redis-cluster               # Redis 7.0 or newer with 'cluster-enabled yes'
+server:                             # 'socket' and 'tls' are as in ha-agent-redis.yaml
+  credentials-file: /etc/ha-arbiter/agent-credentials.yaml          # 'user:' and 'password:', readable by its owner only

@@ -1,0 +1,200 @@
+package org.haarbiter.agent.engine.redis;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.haarbiter.agent.engine.Observation;
+import org.haarbiter.agent.process.ExitHandler;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.ServerVersion;
+import org.haarbiter.common.model.ShardStatus;
+import org.jspecify.annotations.Nullable;
+import redis.clients.jedis.exceptions.JedisDataException;
+
+/** Probes a Redis Cluster node and interprets the response. Confined to the probe thread. */
+final class RedisClusterProbe extends RedisServerProbe {
+    /** A node starts at most one election in this many node timeouts, or in {@link #MIN_ELECTION_INTERVAL_MILLIS} if that is longer. */
+    private static final int ELECTION_INTERVAL_TIMEOUTS = 4;
+
+    private static final long MIN_ELECTION_INTERVAL_MILLIS = 4_000;
+
+    private final RedisSettings settings;
+    private boolean wasReplica;
+
+    /** When this process was last seen to change from a replica to a primary; null for never. */
+    private @Nullable Long electedNanos;
+
+    RedisClusterProbe(RedisSettings settings, RedisConnections connections, ExitHandler exitHandler) {
+        super(settings, connections, exitHandler, commands(settings.agent().user()));
+        this.settings = settings;
+    }
+
+    private static List<String[]> commands(String user) {
+        return List.of(
+                ServerInfo.COMMAND,
+                new String[] {"CLUSTER", "INFO"},
+                new String[] {"CLUSTER", "NODES"},
+                new String[] {
+                    "CONFIG",
+                    "GET",
+                    "appendonly",
+                    "save",
+                    "cluster-node-timeout",
+                    "cluster-allow-replica-migration",
+                    "cluster-replica-no-failover"
+                },
+                new String[] {"ACL", "DRYRUN", user, "CLUSTER", "FAILOVER"});
+    }
+
+    @Override
+    void onAttached() {
+        wasReplica = false;
+        electedNanos = null;
+    }
+
+    @Override
+    Observation interpret(ServerInfo info, List<Object> responses) {
+        RedisProcess server = Objects.requireNonNull(monitor().server());
+        String version = info.instance().version();
+        if (!ServerVersion.isAtLeast(version, 7, 0, 0)) {
+            return Observation.ofUnsupportedVersion(status(info, server, false, null), versionRejection(version));
+        }
+        if (!info.instance().clustered()) {
+            return Observation.ofUnsupportedVersion(
+                    status(info, server, false, null),
+                    "The server is not a Redis Cluster node (cluster-enabled no), so its agent needs 'engine: redis'.");
+        }
+        if (info.loading()) {
+            return Observation.ofState(ServerState.STARTING, "the server is loading its data", server.instance())
+                    .withAge(0);
+        }
+        for (int i = 1; i < responses.size(); i++) {
+            if (responses.get(i) instanceof JedisDataException error) {
+                String[] command = commands(settings.agent().user()).get(i);
+                Problem rejection = AclRequirements.rejectionProblem(
+                        command[0],
+                        command[1],
+                        String.valueOf(error.getMessage()),
+                        settings.agent().user());
+                return Observation.ofState(ServerState.UNKNOWN, rejection.text(), server.instance())
+                        .withAge(0);
+            }
+        }
+
+        long now = System.nanoTime();
+        lastContact().update(info, now);
+        if (wasReplica && info.primary()) {
+            electedNanos = now;
+        }
+        wasReplica = !info.primary();
+
+        boolean clusterUp = RedisConnection.text(responses.get(1)).contains("cluster_state:ok");
+        ShardStatus shard = ClusterNodes.parse(RedisConnection.text(responses.get(2)));
+        Map<String, String> config = new HashMap<>();
+        List<?> pairs = (List<?>) responses.get(3);
+        for (int i = 0; i + 1 < pairs.size(); i += 2) {
+            config.put(RedisConnection.text(pairs.get(i)), RedisConnection.text(pairs.get(i + 1)));
+        }
+
+        List<Problem> blockers = blockers(info, config, now);
+        if (!RedisConnection.text(responses.get(4)).equals("OK")) {
+            blockers.add(AclRequirements.rejectionProblem(
+                    "CLUSTER", "FAILOVER", "NOPERM", settings.agent().user()));
+        }
+
+        boolean linkUp = info.source() != null && info.link().up();
+        return new Observation(
+                        status(info, server, clusterUp && shard != null && shard.servesSlots(), shard),
+                        new ReplicationStatus(
+                                info.source(),
+                                linkUp || info.syncing(),
+                                linkUp,
+                                info.position(),
+                                info.position(),
+                                linkUp ? 0 : -1,
+                                info.primary() ? -1 : lastContact().lastSeenMillis(now)),
+                        AckStatus.UNKNOWN,
+                        false,
+                        problems(server, clusterUp, config))
+                .withPriority(
+                        "yes".equals(config.get("cluster-replica-no-failover")) ? 0 : Observation.DEFAULT_PRIORITY)
+                .withEligibility(Eligibility.UNKNOWN.withBlockers(blockers));
+    }
+
+    private ServerStatus status(ServerInfo info, RedisProcess server, boolean writable, @Nullable ShardStatus shard) {
+        return new ServerStatus(
+                ServerState.RUNNING,
+                "",
+                server.instance(),
+                settings.address().toString(),
+                info.instance().version(),
+                writable,
+                shard);
+    }
+
+    private static List<Problem> problems(RedisProcess server, boolean clusterUp, Map<String, String> config) {
+        List<Problem> problems = new ArrayList<>();
+        if (!clusterUp) {
+            problems.add(Problem.critical(
+                    ProblemCode.REDIS_CLUSTER_DOWN,
+                    "The node rejects commands (cluster_state:fail): it has just started, cannot reach a majority of the primaries, or a slot has no working primary.",
+                    "Find the failed nodes with CLUSTER NODES, and start them or repair the network."));
+        }
+        if ("yes".equals(config.get("cluster-allow-replica-migration"))) {
+            problems.add(
+                    Problem.warning(
+                            ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
+                            "cluster-allow-replica-migration is yes (must be no). Redis Cluster may move this node to another shard, while it stays in this group.",
+                            "Run CONFIG SET cluster-allow-replica-migration no, and add the setting to the server's configuration file."));
+        }
+        Problem killProblem = server.process().killProblem();
+        if (killProblem != null) {
+            problems.add(killProblem);
+        }
+        return problems;
+    }
+
+    private List<Problem> blockers(ServerInfo info, Map<String, String> config, long nowNanos) {
+        List<Problem> blockers = new ArrayList<>();
+        if (!"yes".equals(config.get("appendonly"))
+                && config.getOrDefault("save", "").isEmpty()) {
+            blockers.add(Problem.critical(
+                    ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
+                    "The node has no persistence. As a primary it would come back empty from a quick restart, and empty its replicas.",
+                    "Run CONFIG SET appendonly yes, and add the setting to the server's configuration file."));
+        }
+        if (info.primary()) {
+            return blockers;
+        }
+
+        // A forced election skips Redis Cluster's own check of the replica's data.
+        long nodeTimeoutMillis = Long.parseLong(config.getOrDefault("cluster-node-timeout", "0"));
+        long downSeconds = info.link().downSeconds();
+        if (!info.link().up() && (info.syncing() || downSeconds < 0 || (downSeconds - 1) * 1000 > nodeTimeoutMillis)) {
+            blockers.add(Problem.warning(
+                    ProblemCode.REDIS_CLUSTER_NOT_ELECTABLE,
+                    "The replica has not synchronized with its primary, or has been disconnected for longer than cluster-node-timeout.",
+                    "If this persists, read the cause in the server's log."));
+        }
+
+        // A request within this interval is ignored, or reuses the votes and the outdated epoch of the last election.
+        long intervalMillis = Math.max(MIN_ELECTION_INTERVAL_MILLIS, ELECTION_INTERVAL_TIMEOUTS * nodeTimeoutMillis);
+        Long elected = electedNanos;
+        if (elected != null && (nowNanos - elected) / 1_000_000 <= intervalMillis) {
+            blockers.add(Problem.warning(
+                    ProblemCode.REDIS_CLUSTER_NOT_ELECTABLE,
+                    "The node was elected less than " + intervalMillis
+                            + " ms ago, and Redis Cluster lets it start no other election in that time.",
+                    ""));
+        }
+        return blockers;
+    }
+}

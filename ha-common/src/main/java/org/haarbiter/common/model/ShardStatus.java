@@ -1,0 +1,12 @@
+package org.haarbiter.common.model;
+
+/**
+ * A Redis Cluster node's view of itself and of its cluster.
+ *
+ * @param cluster the lowest node ID of the cluster, which is the same in all its shards
+ * @param primaries the number of primaries that serve slots. An election needs the votes of more than half of them
+ * @param configEpoch the node's configuration epoch. If two nodes claim the same slots, the higher epoch wins
+ * @param servesSlots true if the node considers itself a primary, and has slots
+ * @param migrating true if the node is importing or migrating a slot
+ */
+public record ShardStatus(String cluster, int primaries, long configEpoch, boolean servesSlots, boolean migrating) {}

@@ -1,0 +1,461 @@
+package org.haarbiter.master.core.rules;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.master.core.observed.EligibilityCheck;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Block;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries;
+import org.haarbiter.master.core.state.Trigger;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rules and goals for a group that is one shard of a Redis Cluster. Redis Cluster decides which member is the primary, and the log
+ * follows it. No lease stops a primary there, so an election is forced only while the primary's own agent reports that its process has
+ * exited. Stateless.
+ */
+public final class ShardRules {
+    private static final Skip NOT_A_SHARD = new Skip("the group is not a Redis Cluster shard");
+
+    /** How often a shard that waits for another shard's election is evaluated. */
+    private static final long QUEUE_POLL_NANOS = Timeouts.nanos(10);
+
+    private ShardRules() {}
+
+    /** The verdict that replaces a rule's own for a shard; null if the rule applies unchanged. */
+    static @Nullable Verdict override(Rule rule, GroupSnapshot snapshot) {
+        return switch (rule) {
+            case MEMBER_JOINS -> checkJoin(snapshot);
+            case UNMANAGED_ACKS,
+                    CANDIDATE_LOST,
+                    SELECT_SWITCHOVER_CANDIDATE,
+                    ABORT_SWITCHOVER,
+                    DRAIN_LOST,
+                    SELECT_FAILOVER_CANDIDATE,
+                    ACKS_DRIFTED,
+                    RESTARTED_WHILE_PAUSED,
+                    PRIMARY_RESTARTED,
+                    PRIMARY_HUNG,
+                    PRIMARY_RESET,
+                    PRIMARY_ISOLATED,
+                    DECREASE_ACKS,
+                    SYNC_REPLICAS_LOST,
+                    MEMBER_OUT_OF_SYNC,
+                    MEMBER_RESYNC,
+                    UPDATE_LEASE_PEERS,
+                    INCREASE_ACKS -> new Skip("it does not apply to a Redis Cluster shard");
+            case PRIMARY_UNREACHABLE -> checkUnreachable(snapshot);
+            default -> null;
+        };
+    }
+
+    private static Verdict checkUnreachable(GroupSnapshot snapshot) {
+        String primary = snapshot.adopted().primary();
+        return new Skip(
+                snapshot.isUnreachable(primary)
+                        ? primary
+                                + " is unreachable but may still accept writes, so its failover is left to Redis Cluster"
+                        : primary + " is reachable");
+    }
+
+    /** {@link Rule#SHARD_ELECTED}. */
+    static Verdict checkElected(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!group.positionKind().electsPrimary()) {
+            return NOT_A_SHARD;
+        }
+        ReceivedReport elected = electedMember(snapshot);
+        if (elected == null) {
+            return new Skip("no member is known to be the shard's primary");
+        }
+
+        MemberReport report = elected.report();
+        boolean samePrimary = report.member().equals(group.primary());
+        boolean sameProcess = samePrimary && report.instance().equals(group.primaryInstance());
+        String message = samePrimary
+                ? report.member()
+                        + (sameProcess
+                                ? " is still the shard's primary"
+                                : " was restarted, and is still the shard's primary")
+                : "Redis Cluster has promoted " + report.member();
+        if (!group.phase().isSelectingCandidate()) {
+            return sameProcess
+                    ? new Skip(message)
+                    : FailoverInitiator.start(
+                            snapshot, samePrimary ? Trigger.PRIMARY_RESTARTED : Trigger.SHARD_ELECTED, message, null);
+        }
+
+        // A switchover replaces a working primary, and a takeover one that has lost its majority.
+        TargetRole role = electionRole(group.phase());
+        if (samePrimary && (role == TargetRole.ELECT || (role == TargetRole.TAKE_OVER && !report.writable()))) {
+            return new Skip(message);
+        }
+        TreeSet<String> replicas = new TreeSet<>();
+        group.replicas().forEach(replica -> replicas.add(replica.name()));
+        TreeMap<String, String> evidence = new TreeMap<>(snapshot.evidence());
+        evidence.putAll(snapshot.timestamps().switchDurations());
+        return new Fire(
+                new SwitchEntries.CandidateSelected(
+                        group.name(),
+                        group.epoch(),
+                        report.member(),
+                        report.instance(),
+                        report.serverId(),
+                        report.received(),
+                        replicas,
+                        message,
+                        evidence,
+                        snapshot.timestampMillis()),
+                message);
+    }
+
+    /** The running member whose claim to the shard's slots is the newest; null if there is none. */
+    private static @Nullable ReceivedReport electedMember(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        ReceivedReport newest = snapshot.reportOf(group.primary());
+        // A replaced primary soon stops being writable. Until then, the other claim may concern another shard's slots.
+        if (!isWritable(snapshot, group.primary())) {
+            for (String member : group.members().keySet()) {
+                ReceivedReport lastReport = snapshot.reportOf(member);
+                if (snapshot.isInState(ServerState.RUNNING, member)
+                        && claimedEpoch(lastReport) > claimedEpoch(newest)) {
+                    newest = lastReport;
+                }
+            }
+        }
+        return newest != null
+                        && claimedEpoch(newest) >= 0
+                        && snapshot.isInState(
+                                ServerState.RUNNING, newest.report().member())
+                ? newest
+                : null;
+    }
+
+    /** The configuration epoch at which the member claims slots; -1 if it claims none. */
+    private static long claimedEpoch(@Nullable ReceivedReport lastReport) {
+        ShardStatus shard =
+                lastReport == null ? null : lastReport.report().server().shard();
+        return shard != null && shard.servesSlots() ? shard.configEpoch() : -1;
+    }
+
+    private static boolean isWritable(GroupSnapshot snapshot, String member) {
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        return lastReport != null
+                && snapshot.isInState(ServerState.RUNNING, member)
+                && lastReport.report().writable();
+    }
+
+    /** True if the report proves that the server accepts no writes. A server that is only loading may finish at any moment. */
+    private static boolean isDown(@Nullable ReceivedReport lastReport) {
+        return lastReport != null && lastReport.report().state() == ServerState.DEAD;
+    }
+
+    private static boolean isPrimaryDown(GroupSnapshot snapshot) {
+        String primary = snapshot.adopted().primary();
+        return snapshot.isFresh(primary) && isDown(snapshot.reportOf(primary));
+    }
+
+    /** The kind of election of a switch that is selecting its candidate. */
+    private static TargetRole electionRole(Phase phase) {
+        if (phase instanceof Phase.Electing electing) {
+            return electing.role();
+        }
+        if (phase instanceof Phase.Sealing sealing) {
+            return sealing.acceptDataLoss() ? TargetRole.TAKE_OVER : TargetRole.ELECT_FORCED;
+        }
+        return TargetRole.ELECT;
+    }
+
+    /** {@link Rule#SHARD_ELECTION}. */
+    static Verdict checkElection(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!group.positionKind().electsPrimary()) {
+            return NOT_A_SHARD;
+        }
+        if (!group.phase().isSelectingCandidate()) {
+            return new Skip("no switch is in progress");
+        }
+        if (electionRole(group.phase()) == TargetRole.ELECT) {
+            return checkSwitchover(snapshot);
+        }
+        if (group.phase() instanceof Phase.Sealing sealing) {
+            return checkFailover(snapshot, sealing);
+        }
+
+        String candidate = ((Phase.Electing) group.phase()).candidate();
+        if (snapshot.isInState(ServerState.DEAD, candidate) || snapshot.isUnreachable(candidate)) {
+            return FailoverInitiator.start(
+                    snapshot, Trigger.CANDIDATE_LOST, "candidate " + candidate + " failed", null);
+        }
+        return snapshot.phaseNanos() < Timeouts.nanos(Phase.Electing.TIMEOUT_MILLIS)
+                ? new Block("waiting for Redis Cluster to promote " + candidate)
+                : new Block(
+                        "Redis Cluster has not promoted " + candidate
+                                + ", which needs the votes of a majority of the primaries",
+                        takeover(snapshot));
+    }
+
+    private static Verdict checkSwitchover(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (isPrimaryDown(snapshot)) {
+            return FailoverInitiator.start(
+                    snapshot, Trigger.DRAIN_LOST, group.primary() + " exited during the switchover", null);
+        }
+        if (group.phase() instanceof Phase.Electing electing) {
+            // The request and its result are each one heartbeat late at most.
+            long timeoutMillis =
+                    Phase.Electing.TIMEOUT_MILLIS + snapshot.timeouts().heartbeatTimeoutMillis();
+            return snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)
+                    ? new Block("waiting for Redis Cluster to promote " + electing.candidate())
+                    : abort(
+                            snapshot,
+                            "Redis Cluster has not promoted " + electing.candidate() + " within " + timeoutMillis
+                                    + " ms");
+        }
+
+        String candidate = ((Phase.Draining) group.phase()).candidate();
+        String blocker = switchoverBlocker(snapshot, candidate);
+        return blocker != null
+                ? abort(snapshot, blocker)
+                : startElection(snapshot, candidate, "CLUSTER FAILOVER on " + candidate);
+    }
+
+    /** Why a shard cannot be switched over to this replica now; null if it can. */
+    static @Nullable String switchoverBlocker(GroupSnapshot snapshot, String candidate) {
+        ReceivedReport lastReport = snapshot.reportOf(candidate);
+        if (lastReport == null || !isReplicaOfPrimary(snapshot, lastReport)) {
+            return candidate + " is not a running replica of "
+                    + snapshot.adopted().primary();
+        }
+        List<Problem> blockers = lastReport.report().eligibility().blockers();
+        return blockers.isEmpty()
+                ? migrationBlocker(snapshot)
+                : candidate + " cannot be promoted: " + blockers.get(0).text();
+    }
+
+    private static @Nullable String migrationBlocker(GroupSnapshot snapshot) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        ShardStatus shard = primary == null ? null : primary.report().server().shard();
+        return shard != null && shard.migrating()
+                ? snapshot.adopted().primary()
+                        + " is migrating a slot, which its replicas may not know (finish the migration first)"
+                : null;
+    }
+
+    /** Why an operator cannot start a failover of this shard; null if they can. */
+    public static @Nullable String failoverBlocker(GroupSnapshot snapshot, boolean acceptDataLoss) {
+        Group group = snapshot.adopted();
+        if (isWritable(snapshot, group.primary())) {
+            return group.primary() + " accepts writes, and a Redis Cluster node cannot be fenced (hactl switchover "
+                    + group.name() + " --reason ... replaces it)";
+        }
+        if (acceptDataLoss) {
+            return migrationBlocker(snapshot);
+        }
+        return isPrimaryDown(snapshot) ? null : takeover(snapshot).appendTo(notDownMessage(group));
+    }
+
+    private static String notDownMessage(Group group) {
+        return "the process of " + group.primary()
+                + " is not known to have exited, so its failover is left to Redis Cluster";
+    }
+
+    /** The remedy for a shard that Redis Cluster cannot fail over. */
+    public static Remedy takeover(GroupSnapshot snapshot) {
+        return Remedy.run(
+                "If Redis Cluster has lost the majority of its primaries, first make sure that they are stopped. Then, to take over without a vote",
+                "failover " + snapshot.name() + " --accept-data-loss");
+    }
+
+    private static Verdict checkFailover(GroupSnapshot snapshot, Phase.Sealing sealing) {
+        Group group = snapshot.adopted();
+        if (!sealing.acceptDataLoss() && !isPrimaryDown(snapshot)) {
+            return new Block(notDownMessage(group), takeover(snapshot));
+        }
+        int hookMillis = snapshot.timeouts().hooks().failoverMillis();
+        if (snapshot.timestamps().hookVeto() == null && snapshot.phaseNanos() < Timeouts.nanos(hookMillis)) {
+            return new Block("waiting up to " + hookMillis + " ms for the pre-switch hook");
+        }
+
+        List<ReceivedReport> replicas = new ArrayList<>();
+        for (Member member : group.members().values()) {
+            ReceivedReport lastReport = snapshot.reportOf(member.name());
+            if (lastReport == null || !isReplicaOfPrimary(snapshot, lastReport)) {
+                continue;
+            }
+            // The link to an unreachable primary stays open for a minute, so a takeover does not wait for it.
+            if (lastReport.report().sealedEpoch() != group.epoch()
+                    && (!sealing.acceptDataLoss()
+                            || snapshot.phaseNanos()
+                                    < Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis()))) {
+                return new Block("waiting for " + member.name() + " to lose its connection to " + group.primary());
+            }
+            replicas.add(lastReport);
+        }
+
+        List<ReceivedReport> candidates = replicas.stream()
+                .filter(replica -> isCandidate(snapshot, sealing, replica, replicas))
+                .toList();
+        if (candidates.isEmpty()) {
+            return new Block(
+                    "no eligible replica has all writes of the others, so the failover is left to Redis Cluster"
+                            + SwitchoverInitiator.describeIneligible(snapshot),
+                    takeover(snapshot));
+        }
+        String candidate = CandidateRanking.best(snapshot, candidates).report().member();
+        return startElection(
+                snapshot,
+                candidate,
+                sealing.acceptDataLoss()
+                        ? "CLUSTER FAILOVER TAKEOVER on " + candidate + ": data loss accepted by an operator"
+                        : "CLUSTER FAILOVER FORCE on " + candidate + ", the most advanced replica: the process of "
+                                + group.primary() + " has exited");
+    }
+
+    private static boolean isCandidate(
+            GroupSnapshot snapshot, Phase.Sealing sealing, ReceivedReport replica, List<ReceivedReport> replicas) {
+        String name = replica.report().member();
+        boolean named = name.equals(sealing.target());
+        if (sealing.target() != null && !named) {
+            return false;
+        }
+        boolean mostAdvanced =
+                replicas.stream().allMatch(other -> replica.received().covers(other.received()));
+        if (sealing.acceptDataLoss()) {
+            return named || mostAdvanced;
+        }
+        return mostAdvanced
+                && replica.report().eligibility().blockers().isEmpty()
+                && (named
+                        || EligibilityCheck.ineligibleReason(
+                                        snapshot, snapshot.adopted().member(name))
+                                == null);
+    }
+
+    private static boolean isReplicaOfPrimary(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        return snapshot.isInState(ServerState.RUNNING, lastReport.report().member())
+                && lastReport.report().server().shard() != null
+                && snapshot.adopted()
+                        .primaryMember()
+                        .address()
+                        .equals(lastReport.report().source());
+    }
+
+    private static Verdict startElection(GroupSnapshot snapshot, String candidate, String reason) {
+        Group group = snapshot.adopted();
+        ShardStatus shard = Objects.requireNonNull(Objects.requireNonNull(snapshot.reportOf(candidate))
+                .report()
+                .server()
+                .shard());
+        Phase.Electing election =
+                new Phase.Electing(candidate, electionRole(group.phase()), shard.cluster(), snapshot.timestampMillis());
+        String competitor = election.competitor(snapshot.state());
+        return competitor != null
+                ? new Block(
+                        "waiting for the election in group '" + competitor + "' of the same Redis Cluster",
+                        false,
+                        snapshot.nowNanos() + QUEUE_POLL_NANOS)
+                : new Fire(
+                        new SwitchEntries.ElectionStarted(
+                                group.name(), group.epoch(), election, reason, snapshot.timestampMillis()),
+                        reason);
+    }
+
+    private static Fire abort(GroupSnapshot snapshot, String cause) {
+        return new Fire(
+                new SwitchEntries.SwitchAborted(
+                        snapshot.name(), snapshot.adopted().epoch(), cause, snapshot.timestampMillis()),
+                cause);
+    }
+
+    /** {@link Rule#MEMBER_JOINS} for a shard: a member joins once Redis Cluster has made it a replica. */
+    private static Verdict checkJoin(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            MemberReport report = lastReport.report();
+            Member logged = group.members().get(report.member());
+            boolean changed = logged == null
+                    || logged.status() != MembershipStatus.IN_SYNC
+                    || logged.electable() != report.electable();
+            if (changed
+                    && group.phase() instanceof Phase.Steady
+                    && isReplicaOfPrimary(snapshot, lastReport)
+                    && lastReport.isReplicating()) {
+                Member member = Member.of(report, MembershipStatus.IN_SYNC)
+                        .withAddress(logged == null ? report.address() : logged.address());
+                return new Fire(
+                        new MemberEntries.MemberJoined(
+                                group.name(),
+                                group.epoch(),
+                                member,
+                                "it replicates from " + group.primary(),
+                                snapshot.timestampMillis()),
+                        report.member() + " joins");
+            }
+        }
+        return new Skip("no member is waiting to join");
+    }
+
+    /** The goal of a shard's member. Only an election and a drill make its agent change the server. */
+    static Goal goal(
+            Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports, long term, Timeouts timeouts) {
+        String name = lastReport.report().member();
+        if (!group.members().containsKey(name)) {
+            return goal(group, term, TargetRole.OBSERVE, 0, "the member is not part of the group yet");
+        }
+        if (name.equals(group.primary())) {
+            return group.phase() instanceof Phase.Drilling
+                            && lastReport.report().instance().equals(group.primaryInstance())
+                    ? goal(group, term, TargetRole.KILLED, 0, "a drill is in progress")
+                    : goal(
+                            group,
+                            term,
+                            TargetRole.PRIMARY,
+                            timeouts.leaseMillis(),
+                            "primary of epoch " + group.epoch());
+        }
+
+        if (group.phase() instanceof Phase.Electing electing
+                && electing.candidate().equals(name)) {
+            ReceivedReport primary = reports.get(group.primary());
+            boolean stillDown = primary != null
+                    && isDown(primary)
+                    && lastReport.arrivedNanos() - primary.arrivedNanos()
+                            < Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
+            if (electing.role() != TargetRole.ELECT_FORCED || stillDown) {
+                return goal(group, term, electing.role(), timeouts.leaseMillis(), "it replaces " + group.primary());
+            }
+        }
+        return group.phase() instanceof Phase.Sealing
+                ? goal(group, term, TargetRole.SEALED, 0, "a switch is in progress")
+                : goal(group, term, TargetRole.REPLICA, 0, "replica of " + group.primary());
+    }
+
+    private static Goal goal(Group group, long term, TargetRole role, long leaseMillis, String reason) {
+        HostPort source = role == TargetRole.REPLICA || role.isElection()
+                ? group.primaryMember().address()
+                : null;
+        return new Goal(term, group.epoch(), role, source, "", leaseMillis, 0, false, null, PeerList.NONE, reason);
+    }
+}
