@@ -287,7 +287,6 @@ public record MemberReport(
                 usage,
                 problems,
                 eligibility,
-                usage,
                 preparation,
                 virtualIps);
     }
@@ -325,9 +324,9 @@ public record MemberReport(
                 peerLeaseStatus,
                 watchdog,
                 node,
+                usage,
                 problems,
                 eligibility,
-                usage,
                 preparation,
                 status);
     }
@@ -386,7 +385,6 @@ public record MemberReport(
                 usage,
                 problems,
                 eligibility,
-                usage,
                 preparation,
                 virtualIps);
     }
@@ -426,7 +424,6 @@ public record MemberReport(
                 usage,
                 newProblems,
                 eligibility,
-                usage,
                 preparation,
                 virtualIps);
     }

@@ -246,7 +246,8 @@ class EndpointCheckerTest {
             socket.getOutputStream().write(ProtocolResponses.kafkaMetadata(1));
             drainUntilClosed(socket);
         });
-        assertThat(runCheck(check(Kind.KAFKA, port))).isEqualTo(new EndpointReport.CheckResult(true, "lists brokers 1 of cluster c"));
+        assertThat(runCheck(check(Kind.KAFKA, port)))
+                .isEqualTo(new EndpointReport.CheckResult(true, "lists brokers 1 of cluster c"));
         configure(check(Kind.KAFKA, port), 2);
         EndpointReport.ClusterView view = new EndpointReport.ClusterView(false, "brokers 1 of cluster c");
         await(() -> new EndpointReport.CheckResult(true, "lists brokers 1 of cluster c", view).equals(latestResult()));

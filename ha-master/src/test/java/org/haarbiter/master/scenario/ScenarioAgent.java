@@ -474,7 +474,7 @@ final class ScenarioAgent {
                         new Eligibility(blockers, connectivityFailures, GtidShorthand.expand(purged), lostMillis, empty)
                                 .withRejectsReads(rejectsReads)
                                 .withPrior(prior)
-                                .withConfig(config),
+                                .withConfig(config)).withPreparation(
                         finishedTask == null
                                 ? null
                                 : new PreparationStatus(

@@ -222,6 +222,7 @@ public record ClusterState(
         return new ClusterState(
                 groups,
                 registered,
+                changes,
                 fleetPause,
                 sites,
                 records,
@@ -475,6 +476,7 @@ public record ClusterState(
                 fleetPause,
                 sites,
                 records,
+                reports,
                 endpoints,
                 removedEndpoints,
                 tombstones,
