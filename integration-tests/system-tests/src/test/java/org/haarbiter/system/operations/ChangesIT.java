@@ -74,6 +74,7 @@ class ChangesIT {
         assertThat(history).contains("shop-2.4", "follows the replicas");
         for (String master : cluster.masters().names()) {
             cluster.master(master).kill9();
+            cluster.master(master).awaitExit(TIMEOUT);
             cluster.master(master).start();
             Polling.await(master + " has the history and the freeze after a restart", TIMEOUT)
                     .ignoreExceptionsInstanceOf(IOException.class)
