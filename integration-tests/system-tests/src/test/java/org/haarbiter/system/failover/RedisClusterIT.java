@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.CommandResult;
@@ -76,10 +77,14 @@ class RedisClusterIT {
     @Order(3)
     void drillKillsThePrimary() throws Exception {
         accepted("group", "set", "cache-2", "--drills", "kill", "--reason", "test");
-        accepted("drill", "cache-2", "--kill", "--yes", "--reason", "test");
+        // The command waits until the killed server is back.
+        FutureTask<String> drill =
+                new FutureTask<>(() -> accepted("drill", "cache-2", "--kill", "--yes", "--reason", "test"));
+        new Thread(drill).start();
         awaitPrimary(2, "b2");
         assertThat(log("b2")).contains(FORCED);
         restart(2, "a2", "b2");
+        assertThat(drill.get()).contains("drill passed");
     }
 
     @Test
