@@ -93,7 +93,7 @@ class RedisClusterIT {
         cluster.node("a3").freeze();
         awaitPrimary(3, "b3");
         assertThat(log("b3")).doesNotContain("user request accepted");
-        assertThat(accepted("log", "cache-3")).contains("Redis Cluster has promoted b3");
+        assertThat(accepted("log", "cache-3")).contains("rule SHARD_ELECTED");
 
         cluster.node("a3").thaw();
         cluster.awaitConverged();
