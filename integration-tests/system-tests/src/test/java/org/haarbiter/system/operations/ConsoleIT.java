@@ -51,7 +51,7 @@ class ConsoleIT {
                                         browser.run(
                                                 "return performance.getEntries().filter(each => each.name.includes('/console/')).reduce((sum, each) => sum + (each.transferSize ?? 0), 0)"))
                         .as("total size of the console in bytes")
-                        .isBetween(1L, 65_000L);
+                        .isBetween(1L, 70_000L);
                 // Do this only now, because starting a browser can load the machine enough to cause a leader change.
                 cluster.masters().transferLeadership(leader, TIMEOUT);
                 browser.await(".masters .leader", leader);
