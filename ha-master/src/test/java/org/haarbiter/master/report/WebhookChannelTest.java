@@ -8,6 +8,7 @@ import com.sun.net.httpserver.HttpsServer;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.file.Files;
@@ -33,7 +34,7 @@ class WebhookChannelTest {
         Path token = Files.writeString(directory.resolve("token"), "s3cret\n");
         Files.setPosixFilePermissions(token, PosixFilePermissions.fromString("rw-------"));
         List<String> received = new CopyOnWriteArrayList<>();
-        HttpsServer server = HttpsServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        HttpsServer server = HttpsServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.setHttpsConfigurator(new HttpsConfigurator(context.context()));
         server.createContext("/", exchange -> {
             exchange.getRequestBody().readAllBytes();

@@ -426,64 +426,72 @@ final class ScenarioAgent {
                 sequence,
                 probedAfterSequence,
                 new MemberReport(
-                        new MemberReport.Identity(
-                                group,
-                                member(),
-                                site,
-                                switch (kind) {
-                                    case MYSQL_GTID -> "mysql";
-                                    case MARIADB_GTID -> "mariadb";
-                                    case REPLICATION_OFFSET -> "redis";
-                                    case SHARD_OFFSET -> "redis-cluster";
-                                    case STREAM_OFFSETS -> "elasticsearch";
-                                },
-                                kind,
-                                address(host)),
-                        new ServerStatus(
-                                state,
-                                detail,
-                                connected ? "process-" + process + "-of-" + name : "",
-                                serverId(member()),
-                                version,
-                                writable,
-                                kind.electsPrimary()
-                                        ? new ShardStatus("cache", 3, configEpoch, source == null, migrating)
-                                        : null),
-                        new ReplicationStatus(
-                                source,
-                                receiving,
-                                applying,
-                                GtidShorthand.expand(received),
-                                GtidShorthand.expand(applied.isEmpty() ? received : applied),
-                                lagMillis,
-                                sourceLost ? -1 : sourceLastSeenMillis),
-                        new MemberReport.Epochs(acceptedTerm, acceptedEpoch, sealedEpoch, fencedEpoch, writableEpoch),
-                        new AckStatus(
-                                syncReplicas,
-                                requiredAcks,
-                                waitingMillis,
-                                connections == null
-                                        ? ReplicaConnections.UNKNOWN
-                                        : ReplicaConnections.of(syncReplicas, connections)),
-                        new MemberReport.DataStatus(historyComplete, rebuilding, errantTransactions, unconfirmedStart),
-                        priority,
-                        peerLeaseStatus(),
-                        WatchdogStatus.NONE,
-                        node(),
-                        problems,
-                        new Eligibility(blockers, connectivityFailures, GtidShorthand.expand(purged), lostMillis, empty)
-                                .withRejectsReads(rejectsReads)
-                                .withPrior(prior)
-                                .withConfig(config)).withPreparation(
-                        finishedTask == null
-                                ? null
-                                : new PreparationStatus(
-                                        finishedTask.id(),
-                                        finishedTask.purpose(),
-                                        changes,
-                                        taskError,
-                                        sourceAddresses,
-                                        List.of())));
+                                new MemberReport.Identity(
+                                        group,
+                                        member(),
+                                        site,
+                                        switch (kind) {
+                                            case MYSQL_GTID -> "mysql";
+                                            case MARIADB_GTID -> "mariadb";
+                                            case REPLICATION_OFFSET -> "redis";
+                                            case SHARD_OFFSET -> "redis-cluster";
+                                            case STREAM_OFFSETS -> "elasticsearch";
+                                        },
+                                        kind,
+                                        address(host)),
+                                new ServerStatus(
+                                        state,
+                                        detail,
+                                        connected ? "process-" + process + "-of-" + name : "",
+                                        serverId(member()),
+                                        version,
+                                        writable,
+                                        kind.electsPrimary()
+                                                ? new ShardStatus("cache", 3, configEpoch, source == null, migrating)
+                                                : null),
+                                new ReplicationStatus(
+                                        source,
+                                        receiving,
+                                        applying,
+                                        GtidShorthand.expand(received),
+                                        GtidShorthand.expand(applied.isEmpty() ? received : applied),
+                                        lagMillis,
+                                        sourceLost ? -1 : sourceLastSeenMillis),
+                                new MemberReport.Epochs(
+                                        acceptedTerm, acceptedEpoch, sealedEpoch, fencedEpoch, writableEpoch),
+                                new AckStatus(
+                                        syncReplicas,
+                                        requiredAcks,
+                                        waitingMillis,
+                                        connections == null
+                                                ? ReplicaConnections.UNKNOWN
+                                                : ReplicaConnections.of(syncReplicas, connections)),
+                                new MemberReport.DataStatus(
+                                        historyComplete, rebuilding, errantTransactions, unconfirmedStart),
+                                priority,
+                                peerLeaseStatus(),
+                                WatchdogStatus.NONE,
+                                node(),
+                                problems,
+                                new Eligibility(
+                                                blockers,
+                                                connectivityFailures,
+                                                GtidShorthand.expand(purged),
+                                                lostMillis,
+                                                empty)
+                                        .withRejectsReads(rejectsReads)
+                                        .withPrior(prior)
+                                        .withConfig(config))
+                        .withPreparation(
+                                finishedTask == null
+                                        ? null
+                                        : new PreparationStatus(
+                                                finishedTask.id(),
+                                                finishedTask.purpose(),
+                                                changes,
+                                                taskError,
+                                                sourceAddresses,
+                                                List.of())));
     }
 
     /**

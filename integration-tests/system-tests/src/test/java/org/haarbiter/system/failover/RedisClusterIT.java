@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("servers")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class RedisClusterIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final int NODE_TIMEOUT_MILLIS = 5_000;
     private static final String FORCED = "Forced failover user request accepted";
 

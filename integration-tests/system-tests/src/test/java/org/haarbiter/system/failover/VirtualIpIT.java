@@ -54,7 +54,7 @@ class VirtualIpIT {
     @RegisterExtension
     static final SharedResources SHARED = new SharedResources("vip");
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final String CLIENT = "client";
     private static final List<String> BALANCERS = List.of("lb-1", "lb-2");
     private static final String BALANCER_IP = "127.77.0.240";

@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -44,7 +45,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("servers")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class ReportsIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(180);
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final String PASSWORD = "s3cret-password";
 
@@ -71,7 +72,7 @@ class ReportsIT {
         ca = new TestCa(workDir, "mail");
         certificate = ca.issue("smtp", "EC", "ip:127.0.0.1");
         writePassword(PASSWORD);
-        HttpServer webhook = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        HttpServer webhook = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         webhook.createContext("/reports", exchange -> {
             POSTS.add(new Post(
                     exchange.getRequestHeaders().getFirst("Idempotency-Key"),

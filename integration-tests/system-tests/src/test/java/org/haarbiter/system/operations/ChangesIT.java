@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Undoes changes and freezes them with hactl, on a MariaDB group under load with three masters and BIND. */
 @Tag("servers")
 class ChangesIT {
-    private static final Duration TIMEOUT = Duration.ofSeconds(120);
+    private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final String GROUP = TestCluster.GROUP;
     private static final String REASON = "--reason=a test";
 

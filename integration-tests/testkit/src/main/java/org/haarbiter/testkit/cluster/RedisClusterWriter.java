@@ -36,7 +36,7 @@ public final class RedisClusterWriter implements AutoCloseable {
 
     private static final int TIMEOUT_MILLIS = 2_000;
     private static final long PAUSE_NANOS = 5_000_000;
-    private static final Duration WAIT = Duration.ofSeconds(180);
+    private static final Duration WAIT = Duration.ofMinutes(3);
 
     private final Library library;
     private final Client client;

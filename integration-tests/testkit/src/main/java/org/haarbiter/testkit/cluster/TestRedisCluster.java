@@ -32,7 +32,7 @@ public final class TestRedisCluster implements AutoCloseable {
     /** The port of every node. */
     public static final int PORT = 16_379;
 
-    private static final Duration TIMEOUT = Duration.ofSeconds(180);
+    private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final List<String> SITES = List.of("north", "south", "west");
     private static final int SLOTS = 16_384;
 
