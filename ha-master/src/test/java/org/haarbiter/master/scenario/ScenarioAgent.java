@@ -28,6 +28,7 @@ import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.Severity;
 import org.haarbiter.common.model.ShardStatus;
+import org.haarbiter.common.model.VirtualIpStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.scenario.ScenarioLine;
@@ -42,7 +43,7 @@ final class ScenarioAgent {
                     + " probed, receiving, applying, source-last-seen, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
-                    + " rebuilding, errant, blocker, unsupported, disk-full, warning, info, unreachable, denied, purged,"
+                    + " rebuilding, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
                     + " elected-term, nodes, config-epoch, migrating, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
 
     private final String group;
@@ -103,6 +104,7 @@ final class ScenarioAgent {
     private long configEpoch;
     private boolean migrating;
     private List<String> nodes = List.of();
+    private VirtualIpStatus virtualIps = VirtualIpStatus.NONE;
     private List<Problem> blockers = List.of();
     private List<Problem> problems = List.of();
     private final TreeMap<String, ConnectivityFailure> connectivityFailures = new TreeMap<>();
@@ -278,6 +280,8 @@ final class ScenarioAgent {
             case "rebuilding" -> rebuilding = line.yesOrNo(value, setting);
             case "errant" -> errantTransactions = value.replace('_', ' ');
             case "blocker" -> blockers = problems(Severity.WARNING, value);
+            case "blocker-code" -> blockers = List.of(Problem.critical(ProblemCode.valueOf(value), "A blocker.", ""));
+            case "virtual-ip" -> virtualIps = new VirtualIpStatus(List.of(value), false);
             case "unsupported" ->
                 blockers = List.of(Problem.critical(
                         ProblemCode.SERVER_MODE_UNSUPPORTED, value.replace('_', ' '), "Stop this agent."));
@@ -482,6 +486,7 @@ final class ScenarioAgent {
                                         .withRejectsReads(rejectsReads)
                                         .withPrior(prior)
                                         .withConfig(config))
+                        .withVirtualIps(virtualIps)
                         .withPreparation(
                                 finishedTask == null
                                         ? null

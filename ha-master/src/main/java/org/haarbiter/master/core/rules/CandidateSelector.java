@@ -8,6 +8,7 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.master.core.observed.EligibilityCheck;
@@ -438,13 +439,14 @@ public final class CandidateSelector {
 
     /**
      * The position that the candidate must apply before it becomes writable. Transactions that it cannot apply are
-     * dropped if an operator has accepted data loss.
+     * dropped if an operator has accepted data loss. An unavailable virtual IP does not prevent applying them.
      */
     private static Position targetPosition(ReceivedReport candidate, Phase.Sealing sealing) {
         MemberReport report = candidate.report();
         return sealing.acceptDataLoss()
                         && !report.applying()
-                        && !report.eligibility().blockers().isEmpty()
+                        && report.eligibility().blockers().stream()
+                                .anyMatch(blocker -> blocker.code() != ProblemCode.VIRTUAL_IP_UNAVAILABLE)
                 ? candidate.applied()
                 : candidate.received();
     }
