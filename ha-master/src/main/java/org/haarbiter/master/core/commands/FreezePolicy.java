@@ -1,7 +1,9 @@
 package org.haarbiter.master.core.commands;
 
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -13,6 +15,7 @@ import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MembershipStatus;
 import org.haarbiter.master.core.state.SwitchEntries;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides which commands are planned changes, which a change freeze rejects. A command that is not named here is
@@ -60,11 +63,14 @@ final class FreezePolicy {
     /**
      * True if a member of an adopted group has failed. A switchover or a change of its policy or traffic classes may
      * then be the remedy, such as allowing writes without a sync replica. That includes a member that an operator has
-     * fenced or put in downtime, which are common responses to its failure.
+     * fenced or put in downtime, which are common responses to its failure. Too few replicas for the required
+     * acks, and a primary without its virtual IP, are outages too.
      */
     static boolean hasFault(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         return !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
+                || group.replicas().size() < group.requiredAcks()
+                || lacksVirtualIp(snapshot.reportOf(group.primary()))
                 || group.members().values().stream()
                         .filter(member -> !member.name().equals(group.primary()))
                         .anyMatch(member -> {
@@ -74,5 +80,13 @@ final class FreezePolicy {
                                     || !snapshot.isInState(ServerState.RUNNING, member.name())
                                     || !lastReport.isReplicating();
                         });
+    }
+
+    private static boolean lacksVirtualIp(@Nullable ReceivedReport primary) {
+        return primary != null
+                && Stream.concat(
+                                primary.report().problems().stream(),
+                                primary.report().eligibility().blockers().stream())
+                        .anyMatch(problem -> problem.code() == ProblemCode.VIRTUAL_IP_UNAVAILABLE);
     }
 }
