@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param respondingMaster the master whose audit log the report is based on
  * @param fromMillis the wall-clock start: the requested time, or the start of that master's audit log if that is later
  * @param toMillis the wall-clock end
+ * @param incomplete true if that audit log starts over a minute after the requested time, so that outages may be missing
  * @param targetPercent the availability target, such as 99.99
  * @param groups sorted by name
  * @param sites sorted by name; a site counts the time during which it hosted a group's primary
@@ -25,6 +26,7 @@ public record ReportView(
         String respondingMaster,
         long fromMillis,
         long toMillis,
+        boolean incomplete,
         double targetPercent,
         List<Row> groups,
         List<Row> sites,
@@ -32,6 +34,9 @@ public record ReportView(
         List<Phase> phases,
         List<OpenProblem> problems,
         List<Capacity> capacity) {
+    /** The master's clock may differ, and the first log entry is never exactly at the requested time. */
+    private static final long START_TOLERANCE_MILLIS = 60_000;
+
     /** Copies the lists. */
     public ReportView {
         groups = List.copyOf(groups);
@@ -42,6 +47,28 @@ public record ReportView(
         capacity = List.copyOf(capacity);
     }
 
+    /** True if the report starts noticeably later than this wall-clock time. */
+    public boolean startsAfter(long requestedFromMillis) {
+        return fromMillis > requestedFromMillis + START_TOLERANCE_MILLIS;
+    }
+
+    /** Returns a copy that is {@link #incomplete} if it {@link #startsAfter} this wall-clock time. */
+    public ReportView withRequestedStart(long requestedFromMillis) {
+        return new ReportView(
+                cluster,
+                respondingMaster,
+                fromMillis,
+                toMillis,
+                startsAfter(requestedFromMillis),
+                targetPercent,
+                groups,
+                sites,
+                outages,
+                phases,
+                problems,
+                capacity);
+    }
+
     /** Returns a copy with the parts that do not come from the audit log. */
     public ReportView withCurrentState(List<OpenProblem> openProblems, List<Capacity> forecasts) {
         return new ReportView(
@@ -49,6 +76,7 @@ public record ReportView(
                 respondingMaster,
                 fromMillis,
                 toMillis,
+                incomplete,
                 targetPercent,
                 groups,
                 sites,

@@ -21,9 +21,6 @@ public record ReportDocument(String title, List<String> summary, List<Chart> cha
     /** The number of bars in a chart, and of capacity rows unless more have a forecast. */
     private static final int MAX_BARS = 20;
 
-    /** The master's clock may differ, and the first log entry is never exactly at the requested time. */
-    private static final long START_TOLERANCE_MILLIS = 60_000;
-
     /** A heading and a table. */
     public record Section(String heading, List<String> columns, List<List<String>> rows) {}
 
@@ -50,7 +47,7 @@ public record ReportDocument(String title, List<String> summary, List<Chart> cha
         List<String> summary = new ArrayList<>();
         summary.add("Writes from " + format(times, report.fromMillis()) + " to " + format(times, report.toMillis())
                 + " (" + zone + "), based on the audit log of " + report.respondingMaster() + ".");
-        if (report.fromMillis() > requestedFromMillis + START_TOLERANCE_MILLIS) {
+        if (report.startsAfter(requestedFromMillis)) {
             summary.add("That audit log only reaches back to " + format(times, report.fromMillis()) + ".");
         }
         summary.add(verdict(report) + ". Only outages with a failover or switchover are counted.");

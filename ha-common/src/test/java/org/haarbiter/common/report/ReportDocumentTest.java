@@ -29,6 +29,7 @@ class ReportDocumentTest {
                 "m1",
                 0,
                 DAY,
+                false,
                 99.99,
                 List.of(
                         new ReportView.Row("orders", 0.999975, DAY, 2_160, 8_640, true, 1, 0, 2_160, false),

@@ -143,6 +143,11 @@ final class AvailabilityReport {
             long atMillis = event.timestampMillis();
             switch (Objects.requireNonNull(SwitchStep.of(event))) {
                 case GROUP_ADOPTED -> {
+                    // An earlier event shows that the group was adopted before. Its outages count, so its time must
+                    // too.
+                    if (event.index() > events.get(0).index()) {
+                        addObserved(group, primary, sinceMillis, atMillis);
+                    }
                     sinceMillis = atMillis;
                     primary = event.details().getOrDefault("primary", primary);
                 }
@@ -163,8 +168,7 @@ final class AvailabilityReport {
                         addOutage(group, startEvent, event.epoch(), finished, primary, newPrimary, atMillis, true);
                     }
                     if (!candidate.isEmpty() && !candidate.equals(primary)) {
-                        totalsFor(group, primary).observedMillis +=
-                                Math.max(0, Math.min(atMillis, toMillis) - Math.max(sinceMillis, fromMillis));
+                        addObserved(group, primary, sinceMillis, atMillis);
                         sinceMillis = atMillis;
                         primary = candidate;
                     }
@@ -191,7 +195,12 @@ final class AvailabilityReport {
         if (unfinished != null) {
             addOutage(group, startEvent, group.epoch(), unfinished, primary, "", nowMillis, false);
         }
-        totalsFor(group, primary).observedMillis += Math.max(0, toMillis - Math.max(sinceMillis, fromMillis));
+        addObserved(group, primary, sinceMillis, toMillis);
+    }
+
+    private void addObserved(Group group, String primary, long sinceMillis, long untilMillis) {
+        totalsFor(group, primary).observedMillis +=
+                Math.max(0, Math.min(untilMillis, toMillis) - Math.max(sinceMillis, fromMillis));
     }
 
     private static String firstPrimary(Group group, List<AuditEvent> events) {
@@ -291,6 +300,7 @@ final class AvailabilityReport {
                 masterInfo.name(),
                 fromMillis,
                 toMillis,
+                false,
                 targetPercent,
                 groups,
                 sites.entrySet().stream()

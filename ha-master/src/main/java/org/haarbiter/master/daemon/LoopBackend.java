@@ -461,7 +461,13 @@ final class LoopBackend implements AdminBackend, AutoCloseable {
                                     settings.reports().targetPercent());
                             return Views.withCurrentState(
                                     Views.report(
-                                            range.events(), context.state(), context.masterInfo(), group, site, period),
+                                                    range.events(),
+                                                    context.state(),
+                                                    context.masterInfo(),
+                                                    group,
+                                                    site,
+                                                    period)
+                                            .withRequestedStart(sinceMillis),
                                     status,
                                     node.capacity().forecasts(context.state().reports(), nowMillis),
                                     group == null && site == null);

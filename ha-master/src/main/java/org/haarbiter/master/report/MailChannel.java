@@ -106,7 +106,8 @@ record MailChannel(ReportSettings.Mail settings, ZoneId zone) implements ReportC
         message.setFrom(new InternetAddress(settings.from()));
         message.setRecipients(Message.RecipientType.TO, String.join(",", settings.to()));
         message.setSubject(
-                "[" + delivery.report().cluster() + "] " + delivery.name() + ": "
+                "[" + delivery.report().cluster() + "] " + delivery.name()
+                        + (delivery.report().incomplete() ? " (incomplete)" : "") + ": "
                         + ReportDocument.verdict(delivery.report()),
                 "UTF-8");
         message.setHeader("Auto-Submitted", "auto-generated");

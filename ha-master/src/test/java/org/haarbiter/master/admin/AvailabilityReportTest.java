@@ -257,4 +257,31 @@ class AvailabilityReportTest {
         assertThat(line.failures()).isZero();
         assertThat(line.switchovers()).isOne();
     }
+
+    @Test
+    void reportIsIncompleteIfItStartsAfterTheRequestedTime() {
+        ReportView report = AvailabilityReport.of(
+                events,
+                stateWithGroup(),
+                MASTER_INFO,
+                null,
+                null,
+                new Views.ReportPeriod(70_000, 100_000, 100_000, 99));
+        assertThat(report.withRequestedStart(69_000).incomplete()).isFalse();
+        assertThat(report.withRequestedStart(0)
+                        .withCurrentState(List.of(), List.of())
+                        .incomplete())
+                .isTrue();
+    }
+
+    @Test
+    void repeatedAdoptionKeepsTheEarlierTime() {
+        addEvent(10_000, 1, "group-adopted", "primary", "db-1");
+        addSwitchStart(20_000, 2, "db-1", failure(100, false, 20_000));
+        addEvent(20_900, 2, "switch-completed");
+        addEvent(90_000, 3, "group-adopted", "primary", "db-1");
+        assertThat(report("").groups())
+                .extracting(ReportView.Row::observedMillis, ReportView.Row::downMillis)
+                .containsExactly(tuple(90_000L, 1_000L));
+    }
 }

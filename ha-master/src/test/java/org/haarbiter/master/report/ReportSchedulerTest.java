@@ -89,6 +89,7 @@ class ReportSchedulerTest implements ReportScheduler.Context {
                 "m1",
                 fromMillis,
                 toMillis,
+                false,
                 99.99,
                 List.of(),
                 List.of(),

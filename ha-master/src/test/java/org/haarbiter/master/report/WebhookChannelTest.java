@@ -50,7 +50,8 @@ class WebhookChannelTest {
                     "report",
                     0,
                     new ReportView(
-                            "c", "m1", 0, 1, 99.99, List.of(), List.of(), List.of(), List.of(), List.of(), List.of()));
+                            "c", "m1", 0, 1, false, 99.99, List.of(), List.of(), List.of(), List.of(), List.of(),
+                            List.of()));
 
             assertThatThrownBy(() -> new WebhookChannel(new ReportSettings.Webhook(url, token, null)).send(delivery))
                     .isInstanceOf(SSLException.class);
