@@ -149,8 +149,7 @@ public final class ReportScheduler implements AutoCloseable {
                 return;
             }
             if (isUsageDue(today) && isCurrentLeader() && isUsageDue(today)) {
-                SortedMap<String, ReportState.Peaks> peaks = capacity.peaks();
-                await(context.commit(millis -> new ReportEntries.UsageRecorded(peaks, millis)));
+                recordUsage();
             }
             for (ReportSchedule schedule : settings.schedules()) {
                 for (ReportChannel channel : channels) {
@@ -164,6 +163,16 @@ public final class ReportScheduler implements AutoCloseable {
             LOG.error("internal error in the report scheduler", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    /** A failure does not hold up the deliveries; the next run tries again. */
+    private void recordUsage() throws InterruptedException {
+        try {
+            SortedMap<String, ReportState.Peaks> peaks = capacity.peaks();
+            await(context.commit(millis -> new ReportEntries.UsageRecorded(peaks, millis)));
+        } catch (ExecutionException | TimeoutException | RuntimeException e) {
+            LOG.warn("cannot record the daily usage for the capacity forecast, retrying: {}", describe(e));
         }
     }
 

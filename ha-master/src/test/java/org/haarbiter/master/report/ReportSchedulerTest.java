@@ -235,4 +235,12 @@ class ReportSchedulerTest implements ReportScheduler.Context {
             assertThat(state.reports()).isEqualTo(ReportState.EMPTY);
         }
     }
+
+    @Test
+    void failedUsageCommitDoesNotStopTheDelivery() {
+        capacity.add("orders", new ResourceUsage(ResourceUsage.Resource.DISK, 1, 100));
+        commitsFail = true;
+        runAt(master(ReportSchedule.DAILY), "2026-03-28T00:00:00Z");
+        assertThat(mail.ids()).containsExactly("c-daily-2026-03-27");
+    }
 }
