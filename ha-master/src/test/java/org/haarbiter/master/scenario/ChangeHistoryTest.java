@@ -21,8 +21,10 @@ import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeHistory;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.EndpointGroupFixture;
+import org.haarbiter.master.core.state.FleetEntries;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.MasterChange;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.Setting;
 import org.haarbiter.master.core.state.SwitchEntries;
@@ -322,5 +324,14 @@ class ChangeHistoryTest extends TenGroupFixture {
                 .last()
                 .extracting(Change::id)
                 .isEqualTo(1_051L);
+    }
+
+    @Test
+    void failedMasterCommandIsAborted() {
+        apply(new FleetEntries.MasterChanged("m2", MasterChange.ADDED, "", WHO, WHY, nowMillis));
+        apply(new FleetEntries.MasterChanged("m2", MasterChange.REMOVAL_FAILED, "timeout", WHO, WHY, nowMillis));
+        assertThat(state.changes().entries())
+                .extracting(Change::outcome)
+                .containsExactly(Change.Outcome.APPLIED, Change.Outcome.ABORTED);
     }
 }

@@ -38,7 +38,7 @@ public record Change(
         APPLIED,
         /** The switch has not ended yet. */
         IN_PROGRESS,
-        /** The switch has ended, and the primary is the same. */
+        /** The switch has ended, and the primary is the same; or a command on a master has failed. */
         ABORTED,
         /** A failover has replaced the switch. */
         INTERRUPTED

@@ -234,7 +234,7 @@ public final class FleetEntries {
      * and the reason.
      *
      * @param master the master's name and Raft address, or only the address if it is not in the leader's settings
-     * @param problem the reason why the removal failed; empty except with {@link MasterChange#REMOVAL_FAILED}
+     * @param problem the reason why the removal or the leadership transfer failed; otherwise empty
      */
     @LogEntry.Kind("master-changed")
     public record MasterChanged(
@@ -250,7 +250,7 @@ public final class FleetEntries {
                     index,
                     timestampMillis,
                     new Change.Request(change.kind(), "", actor, reason, text, 0),
-                    Change.Outcome.APPLIED,
+                    problem.isEmpty() ? Change.Outcome.APPLIED : Change.Outcome.ABORTED,
                     false,
                     null,
                     null);
