@@ -334,4 +334,22 @@ class ChangeHistoryTest extends TenGroupFixture {
                 .extracting(Change::outcome)
                 .containsExactly(Change.Outcome.APPLIED, Change.Outcome.ABORTED);
     }
+
+    @Test
+    void overrideIsNotUndoneInARecreatedEndpointGroup() {
+        run(endpoints("a", "b"));
+        run(new AdminCommand.OverrideEndpointDown("web", "b", WHO, WHY));
+        long ended = run(undo(2));
+        run(new AdminCommand.RemoveEndpoints("web", WHO, WHY));
+        run(endpoints("a", "b"));
+        assertThat(rejection(undo(ended))).contains("was superseded by change 5");
+    }
+
+    @Test
+    void undoAfterADnsRepairNamesTheEpoch() {
+        long id = run(switchover(0));
+        advance(3_000);
+        commit(propose(new AdminCommand.RaiseEpoch("g0", 7, WHO, WHY)));
+        assertThat(rejection(undo(id))).contains("the epoch of group 'g0' has changed since, from 2 to");
+    }
 }

@@ -137,10 +137,14 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
             return "was superseded: the " + after.subject() + " no longer exists";
         }
         if (!current.hasSameValueAs(expected)) {
-            return current instanceof Setting.Primary primary
-                    ? "was superseded: group '" + primary.group() + "' has switched since, and " + primary.member()
-                            + " is its primary at epoch " + primary.epoch()
-                    : "was superseded: the " + after.subject() + " has changed since";
+            if (current instanceof Setting.Primary primary && expected instanceof Setting.Primary old) {
+                return primary.member().equals(old.member())
+                        ? "was superseded: the epoch of group '" + primary.group() + "' has changed since, from "
+                                + old.epoch() + " to " + primary.epoch()
+                        : "was superseded: group '" + primary.group() + "' has switched since, and " + primary.member()
+                                + " is its primary at epoch " + primary.epoch();
+            }
+            return "was superseded: the " + after.subject() + " has changed since";
         }
         return current instanceof Setting.Endpoints endpoints && change.before() instanceof Setting.Endpoints before
                 ? discardedOverride(endpoints.group(), before.group())
@@ -148,6 +152,12 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
     }
 
     private static boolean affects(Change change, Setting setting) {
+        if (setting instanceof Setting.EndpointOverride override
+                && change.before() instanceof Setting.Endpoints before
+                && change.after() instanceof Setting.Endpoints after) {
+            // After a removal, an endpoint group of the same name is another group, unless an undo has restored it.
+            return after.name().equals(override.group()) && (before.group() == null || after.group() == null);
+        }
         return change.after() != null && change.after().subject().equals(setting.subject());
     }
 
