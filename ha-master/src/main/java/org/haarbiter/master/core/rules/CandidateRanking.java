@@ -19,7 +19,7 @@ public final class CandidateRanking {
      * The best of the given eligible members. Members outside evacuated sites come first, then members that are not
      * marked to be promoted last. Next comes the oldest server version, because an older server cannot replicate from a
      * newer one. Then comes the member that has applied the most, so that it becomes writable soonest. The site policy, the
-     * promotion priority, the old primary's site and the name break ties, in this order.
+     * promotion priority, the old primary's virtual IPs, its site and the name break ties, in this order.
      */
     public static ReceivedReport best(GroupSnapshot snapshot, List<ReceivedReport> all) {
         return mostApplied(snapshot, shortlist(snapshot, all));
@@ -104,6 +104,7 @@ public final class CandidateRanking {
         String site = snapshot.adopted().primaryMember().site();
         ReceivedReport best = candidates.get(0);
         Comparator<ReceivedReport> order = byPreference(snapshot)
+                .thenComparing(r -> !hasVirtualIpsOfPrimary(snapshot, r))
                 .thenComparing(r -> !r.report().site().equals(site))
                 .thenComparing(r -> r.report().member());
         for (ReceivedReport candidate : candidates) {
@@ -125,6 +126,16 @@ public final class CandidateRanking {
         String member = lastReport.report().member();
         return !group.hasIpAddress(group.primary())
                 || (group.members().containsKey(member) && group.hasIpAddress(member));
+    }
+
+    private static boolean hasVirtualIpsOfPrimary(GroupSnapshot snapshot, ReceivedReport lastReport) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        return primary == null
+                || lastReport
+                        .report()
+                        .virtualIps()
+                        .addresses()
+                        .containsAll(primary.report().virtualIps().addresses());
     }
 
     private static boolean hasEnoughMemory(GroupSnapshot snapshot, ReceivedReport lastReport) {
