@@ -592,6 +592,7 @@ public final class Arbiter {
                 switchLimiter.queuedCount(),
                 group == null ? null : switchLimiter.queuedReason(group, nowNanos),
                 group == null ? null : liveness.suspectedPartition(group, nowNanos),
+                other -> snapshot(other, nowNanos, timestampMillis),
                 tracker.timestamps(nowNanos),
                 liveness.leadership(),
                 timeouts,

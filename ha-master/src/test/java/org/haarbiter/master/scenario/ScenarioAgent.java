@@ -44,7 +44,7 @@ final class ScenarioAgent {
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " rebuilding, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
-                    + " elected-term, nodes, config-epoch, migrating, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
+                    + " elected-term, nodes, config-epoch, migrating, primaries, peer-lease-requested, electable, changes, task-error, source-resolves-to, priority";
 
     private final String group;
     private final String name;
@@ -103,6 +103,7 @@ final class ScenarioAgent {
     private long electedTerm;
     private long configEpoch;
     private boolean migrating;
+    private int primaries = 3;
     private List<String> nodes = List.of();
     private VirtualIpStatus virtualIps = VirtualIpStatus.NONE;
     private List<Problem> blockers = List.of();
@@ -151,8 +152,9 @@ final class ScenarioAgent {
     }
 
     /** The agent of a Redis Cluster node, which is a primary if it has no source. */
-    static ScenarioAgent ofShard(String group, String name, @Nullable String source) {
+    static ScenarioAgent ofShard(String group, String name, @Nullable String source, int primaries) {
         ScenarioAgent agent = new ScenarioAgent(group, name);
+        agent.primaries = primaries;
         agent.kind = PositionKind.SHARD_OFFSET;
         agent.received = "a1:100";
         agent.source = source == null ? null : address(source);
@@ -311,6 +313,7 @@ final class ScenarioAgent {
             case "purged" -> purged = value;
             case "elected-term" -> electedTerm = line.number(value, "a term; 0 for another node");
             case "config-epoch" -> configEpoch = line.number(value, "an epoch");
+            case "primaries" -> primaries = line.number(value, "a number of primaries");
             case "migrating" -> migrating = line.yesOrNo(value, setting);
             case "nodes" -> nodes = List.of(value.split(",", -1));
             case "peer-lease-requested" ->
@@ -451,7 +454,8 @@ final class ScenarioAgent {
                                         version,
                                         writable,
                                         kind.electsPrimary()
-                                                ? new ShardStatus("cache", 3, configEpoch, source == null, migrating)
+                                                ? new ShardStatus(
+                                                        "cache", primaries, configEpoch, source == null, migrating)
                                                 : null),
                                 new ReplicationStatus(
                                         source,

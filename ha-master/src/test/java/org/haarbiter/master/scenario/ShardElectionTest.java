@@ -5,20 +5,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.rules.ShardRules;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.SwitchEntries;
 import org.junit.jupiter.api.Test;
 
 /** Two shards of one Redis Cluster, among the fixture's other groups. */
 class ShardElectionTest extends TenGroupFixture {
     private static final List<String> SHARDS = List.of("s1", "s2");
 
-    @Test
-    void shardsOfOneClusterElectOneAfterTheOther() {
+    private void startShards(int primaries) {
         for (String shard : SHARDS) {
-            agents.put(new MemberName(shard, "a"), ScenarioAgent.ofShard(shard, "a", null));
-            agents.put(new MemberName(shard, "b"), ScenarioAgent.ofShard(shard, "b", "a"));
+            agents.put(new MemberName(shard, "a"), ScenarioAgent.ofShard(shard, "a", null, primaries));
+            agents.put(new MemberName(shard, "b"), ScenarioAgent.ofShard(shard, "b", "a", primaries));
         }
         advance(15_000);
+    }
+
+    @Test
+    void shardsOfOneClusterElectOneAfterTheOther() {
+        startShards(5);
         SHARDS.forEach(shard -> agent(new MemberName(shard, "a")).killServer());
 
         // Both elections are proposed in the same pass, so only the log can order them.
@@ -31,5 +37,25 @@ class ShardElectionTest extends TenGroupFixture {
         assertThat(SHARDS)
                 .allMatch(shard ->
                         Objects.requireNonNull(state.group(shard)).primary().equals("b"));
+    }
+
+    @Test
+    void drillIsBlockedWhileAnotherPrimaryIsDown() {
+        startShards(3);
+        assertThat(ShardRules.drillBlocker(arbiter.snapshot("s1", nanos(), nowMillis)))
+                .isNull();
+
+        agent(new MemberName("s2", "a")).killServer();
+        deliverHeartbeats();
+        assertThat(ShardRules.drillBlocker(arbiter.snapshot("s1", nanos(), nowMillis)))
+                .contains("at most 1 can vote");
+    }
+
+    @Test
+    void drillIsBlockedByAnotherShardsDrill() {
+        startShards(3);
+        apply(new SwitchEntries.DrillStarted("s2", 1, "test", "test", nowMillis));
+        assertThat(ShardRules.drillBlocker(arbiter.snapshot("s1", nanos(), nowMillis)))
+                .contains("at most 1 can vote");
     }
 }

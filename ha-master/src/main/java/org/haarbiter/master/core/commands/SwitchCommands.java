@@ -344,6 +344,9 @@ final class SwitchCommands {
         String blocker = queuedReason != null
                 ? "it would be queued: " + queuedReason
                 : Readiness.of(snapshot).firstBlocker();
+        if (blocker == null && group.positionKind().electsPrimary()) {
+            blocker = ShardRules.drillBlocker(snapshot);
+        }
         if (blocker == null && snapshot.cooldownRemainingMillis() > 0) {
             blocker = "it is in failover cooldown (hactl ack " + group.name() + " --reason ... clears it)";
         }

@@ -6,6 +6,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -43,6 +44,7 @@ import org.jspecify.annotations.Nullable;
  * @param queuedSwitches the number of groups waiting for a slot
  * @param queuedReason the reason why a switch must wait for other groups' switches; null if it need not
  * @param suspectedPartition the reason why failover from the unreachable primary must wait; null if it may proceed
+ * @param snapshotOf the snapshot of another group at the same time, built on demand
  * @param timestamps the times of the group's events, as observed by this master
  * @param leadership since when this master has been the leader and has been receiving heartbeats
  * @param timeouts the timeouts that the rules use
@@ -65,6 +67,7 @@ public record GroupSnapshot(
         int queuedSwitches,
         @Nullable String queuedReason,
         @Nullable String suspectedPartition,
+        Function<String, GroupSnapshot> snapshotOf,
         GroupTimestamps timestamps,
         Leadership leadership,
         Timeouts timeouts,

@@ -1,11 +1,13 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -274,6 +276,53 @@ public final class ShardRules {
             return migrationBlocker(snapshot);
         }
         return isPrimaryDown(snapshot) ? null : takeover(snapshot).appendTo(notDownMessage(group));
+    }
+
+    /** Why no replica could be elected if a drill killed this shard's primary; null if one could. */
+    public static @Nullable String drillBlocker(GroupSnapshot snapshot) {
+        return majorityBlocker(
+                snapshot,
+                other -> !other.isInState(ServerState.RUNNING, other.adopted().primary()));
+    }
+
+    /**
+     * Why the other primaries are too few to elect a replica of this shard; null if they may be enough. Primaries of shards that are not
+     * adopted are assumed to vote.
+     *
+     * @param cannotVote tests another shard of the same cluster. A shard in a drill never counts as a voter
+     */
+    private static @Nullable String majorityBlocker(GroupSnapshot snapshot, Predicate<GroupSnapshot> cannotVote) {
+        ShardStatus shard = latestStatus(snapshot);
+        if (shard == null) {
+            return null;
+        }
+        int voters = shard.primaries() - 1;
+        for (Group group : snapshot.state().groups().values()) {
+            if (!group.positionKind().electsPrimary() || group.name().equals(snapshot.name())) {
+                continue;
+            }
+            GroupSnapshot other = snapshot.snapshotOf().apply(group.name());
+            ShardStatus status = latestStatus(other);
+            if (status != null
+                    && status.cluster().equals(shard.cluster())
+                    && (group.phase() instanceof Phase.Drilling || cannotVote.test(other))) {
+                voters--;
+            }
+        }
+        int required = shard.primaries() / 2 + 1;
+        return voters >= required
+                ? null
+                : "an election needs the votes of " + required + " of the Redis Cluster's " + shard.primaries()
+                        + " primaries, but at most " + Math.max(0, voters) + " can vote";
+    }
+
+    /** The latest status that a member of the shard has reported; null if there is none. */
+    private static @Nullable ShardStatus latestStatus(GroupSnapshot snapshot) {
+        return snapshot.reports().values().stream()
+                .filter(lastReport -> lastReport.report().server().shard() != null)
+                .max(Comparator.comparingLong(ReceivedReport::arrivedNanos))
+                .map(lastReport -> lastReport.report().server().shard())
+                .orElse(null);
     }
 
     private static String notDownMessage(Group group) {
