@@ -58,4 +58,17 @@ class ShardElectionTest extends TenGroupFixture {
         assertThat(ShardRules.drillBlocker(arbiter.snapshot("s1", nanos(), nowMillis)))
                 .contains("at most 1 can vote");
     }
+
+    @Test
+    void forcedElectionWaitsForAMajorityOfPrimaries() {
+        startShards(3);
+        SHARDS.forEach(shard -> agent(new MemberName(shard, "a")).killServer());
+        advance(3_000);
+        assertThat(SHARDS)
+                .allMatch(shard -> Objects.requireNonNull(state.group(shard)).phase() instanceof Phase.Sealing);
+
+        agents.put(new MemberName("s2", "a"), ScenarioAgent.ofShard("s2", "a", null, 3));
+        advance(3_000);
+        assertThat(Objects.requireNonNull(state.group("s1")).primary()).isEqualTo("b");
+    }
 }

@@ -178,6 +178,11 @@ public final class ShardRules {
         return snapshot.isFresh(primary) && isDown(snapshot.reportOf(primary));
     }
 
+    private static boolean isPrimaryDownOrHung(GroupSnapshot snapshot) {
+        return isPrimaryDown(snapshot)
+                || snapshot.isInState(ServerState.HUNG, snapshot.adopted().primary());
+    }
+
     /** The kind of election of a switch that is selecting its candidate. */
     private static TargetRole electionRole(Phase phase) {
         if (phase instanceof Phase.Electing electing) {
@@ -341,6 +346,12 @@ public final class ShardRules {
         Group group = snapshot.adopted();
         if (!sealing.acceptDataLoss() && !isPrimaryDown(snapshot)) {
             return new Block(notDownMessage(group), takeover(snapshot));
+        }
+        // A failed election would keep the replica from starting another for four node timeouts.
+        String noMajority =
+                sealing.acceptDataLoss() ? null : majorityBlocker(snapshot, ShardRules::isPrimaryDownOrHung);
+        if (noMajority != null) {
+            return new Block(noMajority, takeover(snapshot));
         }
         int hookMillis = snapshot.timeouts().hooks().failoverMillis();
         if (snapshot.timestamps().hookVeto() == null && snapshot.phaseNanos() < Timeouts.nanos(hookMillis)) {
