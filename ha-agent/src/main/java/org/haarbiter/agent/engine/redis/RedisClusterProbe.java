@@ -46,7 +46,6 @@ final class RedisClusterProbe extends RedisServerProbe {
                     "CONFIG",
                     "GET",
                     "appendonly",
-                    "save",
                     "cluster-node-timeout",
                     "cluster-allow-replica-migration",
                     "cluster-replica-no-failover"
@@ -162,14 +161,21 @@ final class RedisClusterProbe extends RedisServerProbe {
         return problems;
     }
 
+    /** The problem of a node without an append-only file; null if it has one. Snapshots are not enough. */
+    static @Nullable Problem persistenceBlocker(Map<String, String> config) {
+        return "yes".equals(config.get("appendonly"))
+                ? null
+                : Problem.critical(
+                        ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
+                        "appendonly is no (must be yes). As a primary the node would come back from a quick restart empty or with an old snapshot, and its replicas would copy that.",
+                        "Run CONFIG SET appendonly yes, and add the setting to the server's configuration file.");
+    }
+
     private List<Problem> blockers(ServerInfo info, Map<String, String> config, long nowNanos) {
         List<Problem> blockers = new ArrayList<>();
-        if (!"yes".equals(config.get("appendonly"))
-                && config.getOrDefault("save", "").isEmpty()) {
-            blockers.add(Problem.critical(
-                    ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
-                    "The node has no persistence. As a primary it would come back empty from a quick restart, and empty its replicas.",
-                    "Run CONFIG SET appendonly yes, and add the setting to the server's configuration file."));
+        Problem persistence = persistenceBlocker(config);
+        if (persistence != null) {
+            blockers.add(persistence);
         }
         if (info.primary()) {
             return blockers;
