@@ -150,8 +150,28 @@ public final class ShardRules {
                         && claimedEpoch(newest) >= 0
                         && snapshot.isInState(
                                 ServerState.RUNNING, newest.report().member())
+                        && (claimedEpoch(snapshot.reportOf(group.primary())) >= 0 || isCredible(snapshot, newest))
                 ? newest
                 : null;
+    }
+
+    /**
+     * Tests a claim that cannot be compared with the logged primary's, and so may be the outdated claim of a former primary. A replica
+     * reports the configuration epoch of its primary.
+     */
+    private static boolean isCredible(GroupSnapshot snapshot, ReceivedReport claimant) {
+        String name = claimant.report().member();
+        for (ReceivedReport lastReport : snapshot.reports().values()) {
+            ShardStatus shard = lastReport.report().server().shard();
+            if (shard != null
+                    && isReplicaOfPrimary(snapshot, lastReport)
+                    && shard.configEpoch() > claimedEpoch(claimant)) {
+                return false;
+            }
+        }
+        return isWritable(snapshot, name)
+                || (snapshot.adopted().phase() instanceof Phase.Electing electing
+                        && electing.candidate().equals(name));
     }
 
     /** The configuration epoch at which the member claims slots; -1 if it claims none. */
