@@ -298,7 +298,12 @@ public final class ShardRules {
                     + group.name() + " --reason ... replaces it)";
         }
         if (acceptDataLoss) {
-            return migrationBlocker(snapshot);
+            String migration = migrationBlocker(snapshot);
+            return migration == null
+                    ? null
+                    : migration
+                            + ". If it is lost, make sure that it is stopped, run CLUSTER FAILOVER TAKEOVER on its most advanced"
+                            + " replica, and then repair the slot with 'redis-cli --cluster fix'";
         }
         return isPrimaryDown(snapshot) ? null : takeover(snapshot).appendTo(notDownMessage(group));
     }
