@@ -151,7 +151,7 @@ class MessageCodecTest {
         assertRejected(s -> s.setStateValue(17), "report.state: 17 (must be 0 to 5)");
         assertRejected(
                 s -> s.setPositionKindValue(0),
-                "report.position_kind: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets) or 4 (stream offsets))");
+                "report.position_kind: 0 (must be 1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets) or 65 (Redis Cluster offsets))");
         assertRejected(
                 s -> asCluster(s).setNode(ClusterNodeMessage.newBuilder().setTerm(1)),
                 "report.node.name: empty (must be 1 to 255 characters)");
@@ -238,7 +238,7 @@ class MessageCodecTest {
                         .setGoal(GoalMessage.newBuilder().setRoleValue(9))
                         .build()))
                 .isInstanceOf(WireException.class)
-                .hasMessage("goal.role: 9 (must be 0 to 7)");
+                .hasMessage("goal.role: 9 (must be 0 to 7, or 65 to 67)");
     }
 
     private static MemberReportMessage.Builder asCluster(MemberReportMessage.Builder report) {
