@@ -29,7 +29,7 @@ public final class GeneratedPage {
         if (Boolean.getBoolean("docs.rewrite")) {
             Files.writeString(file, expected);
         }
-        assertThat(file).content().isEqualTo(expected);
+        assertThat(text()).isEqualTo(expected);
     }
 
     /** The first table under the heading (given as a full line), including its final line break. */
