@@ -95,8 +95,9 @@ final class MemberCommands {
 
     static CommandOutcome fence(GroupSnapshot snapshot, Group group, AdminCommand.Fence command) {
         if (group.positionKind().electsPrimary()) {
-            return CommandOutcome.rejected("a Redis Cluster node cannot be fenced (hactl downtime " + group.name() + " "
-                    + command.member() + " --reason ... keeps the arbiter from promoting it)");
+            return CommandOutcome.rejected(
+                    "a Redis Cluster node cannot be fenced (to keep the arbiter from promoting it: hactl downtime "
+                            + group.name() + " " + command.member() + " --for 1h --reason ...)");
         }
 
         String name = command.member();
