@@ -1,7 +1,6 @@
 package org.haarbiter.master.core.state;
 
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -66,7 +65,7 @@ public record ChangeHistory(List<Change> entries, @Nullable Pause freeze) {
         if (active == null) {
             return null;
         }
-        Instant until = Instant.ofEpochMilli(active.untilMillis()).truncatedTo(ChronoUnit.SECONDS);
+        Instant until = Instant.ofEpochSecond(active.untilMillis() / 1_000);
         return "planned changes are frozen by " + active.actor() + (active.untilMillis() == 0 ? "" : " until " + until)
                 + ": " + active.reason() + " (hactl unfreeze --reason ... ends the freeze)";
     }

@@ -1,7 +1,6 @@
 package org.haarbiter.master.core.state;
 
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -95,7 +94,7 @@ final class SettingLookup {
         if (pause == null) {
             return new Setting.Described(subject, name, "");
         }
-        Instant until = Instant.ofEpochMilli(pause.untilMillis()).truncatedTo(ChronoUnit.SECONDS);
+        Instant until = Instant.ofEpochSecond(pause.untilMillis() / 1_000);
         return new Setting.Described(subject, name, pause.untilMillis() == 0 ? "unlimited" : "until " + until);
     }
 }
