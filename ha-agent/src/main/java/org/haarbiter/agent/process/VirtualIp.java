@@ -64,9 +64,7 @@ public final class VirtualIp {
         for (NetworkInterface device : Collections.list(NetworkInterface.getNetworkInterfaces())) {
             for (InterfaceAddress own : device.getInterfaceAddresses()) {
                 int hostBits = 8 * own.getAddress().getAddress().length - own.getNetworkPrefixLength();
-                if (hostBits == 0
-                        || own.getAddress().isLinkLocalAddress()
-                        || own.getAddress().isLoopbackAddress()) {
+                if (hostBits == 0 || own.getAddress().isLinkLocalAddress() || device.isLoopback()) {
                     continue;
                 }
                 String subnet = NetUtil.toAddressString(own.getAddress()) + "/" + own.getNetworkPrefixLength() + " on "
@@ -78,20 +76,19 @@ public final class VirtualIp {
                 if (address.equals(own.getBroadcast())) {
                     throw new IOException("the virtual IP " + text + " is the broadcast address of " + subnet);
                 }
-                subnets.add(subnet);
-                if (found == null && inSameSubnet(address, own.getAddress(), hostBits)) {
-                    // Query no other device: that throws if it has vanished, as a container's may at any time.
-                    byte[] mac = device.getHardwareAddress();
-                    if (mac != null && mac.length == MAC_BYTES) {
+                byte[] mac = device.getHardwareAddress();
+                if (mac != null && mac.length == MAC_BYTES) {
+                    subnets.add(subnet);
+                    if (found == null && inSameSubnet(address, own.getAddress(), hostBits)) {
                         found = new VirtualIp(address, device, mac);
                     }
                 }
             }
         }
         if (found == null) {
-            throw new IOException("the virtual IP " + text
-                    + " is outside the subnets of this host's Ethernet interfaces (subnets of all interfaces: "
-                    + (subnets.isEmpty() ? "none" : String.join(", ", subnets)) + ")");
+            throw new IOException(
+                    "the virtual IP " + text + " is outside the subnets of this host's Ethernet interfaces ("
+                            + (subnets.isEmpty() ? "none" : String.join(", ", subnets)) + ")");
         }
         return found;
     }
