@@ -19,7 +19,8 @@ final class RowLockQueue {
                     "member_lock_conflicts_total", "The operations that failed because a row was locked or busy.")
             .register();
 
-    private static final int MAX_WAITERS = 96;
+    /** The limit for each caller, over all rows. */
+    static final int MAX_WAITERS = 96;
 
     /** More than the default of {@code rate-limits.per-subject}, so that a burst within that limit gets no 503. */
     private static final int MAX_WAITERS_PER_ROW = 64;

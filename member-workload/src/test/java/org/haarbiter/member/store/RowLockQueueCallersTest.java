@@ -15,9 +15,12 @@ import org.haarbiter.member.settings.TrafficRules.Caller;
 import org.junit.jupiter.api.Test;
 
 class RowLockQueueCallersTest {
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration TIMEOUT = Duration.ofMinutes(1);
+    private static final int HOT_ROWS = 3;
 
-    private final RowLockQueue queue = new RowLockQueue(TIMEOUT.toNanos());
+    /** Its timeout outlasts the test, so that only a limit can reject a write. */
+    private final RowLockQueue queue = new RowLockQueue(Duration.ofHours(1).toNanos());
+
     private final CompletableFuture<String> commit = new CompletableFuture<>();
     private final List<Thread> threads = new ArrayList<>();
 
@@ -26,8 +29,9 @@ class RowLockQueueCallersTest {
         List<Future<String>> flood = new ArrayList<>();
         List<Future<String>> orders;
         try {
-            for (int i = 0; i < 90; i++) {
-                flood.add(write("marketing", "hot-" + i % 3));
+            // One write holds each row, and the waiters exceed the limit by one.
+            for (int i = 0; i < HOT_ROWS + RowLockQueue.MAX_WAITERS + 1; i++) {
+                flood.add(write("marketing", "hot-" + i % HOT_ROWS));
             }
             Eventually.await("the flood exceeds its limit", TIMEOUT)
                     .until(() -> flood.stream().anyMatch(Future::isDone));
