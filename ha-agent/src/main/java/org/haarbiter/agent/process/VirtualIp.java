@@ -8,6 +8,7 @@ import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.InterfaceAddress;
 import java.net.NetworkInterface;
+import java.net.SocketException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
@@ -62,9 +63,22 @@ public final class VirtualIp {
         List<String> subnets = new ArrayList<>();
         VirtualIp found = null;
         for (NetworkInterface device : Collections.list(NetworkInterface.getNetworkInterfaces())) {
+            byte[] mac;
+            try {
+                if (device.isLoopback()) {
+                    continue;
+                }
+                mac = device.getHardwareAddress();
+            } catch (SocketException e) {
+                // A container's device may vanish at any time after it was listed.
+                if (stillExists(device)) {
+                    throw e;
+                }
+                continue;
+            }
             for (InterfaceAddress own : device.getInterfaceAddresses()) {
                 int hostBits = 8 * own.getAddress().getAddress().length - own.getNetworkPrefixLength();
-                if (hostBits == 0 || own.getAddress().isLinkLocalAddress() || device.isLoopback()) {
+                if (hostBits == 0 || own.getAddress().isLinkLocalAddress()) {
                     continue;
                 }
                 String subnet = NetUtil.toAddressString(own.getAddress()) + "/" + own.getNetworkPrefixLength() + " on "
@@ -76,7 +90,6 @@ public final class VirtualIp {
                 if (address.equals(own.getBroadcast())) {
                     throw new IOException("the virtual IP " + text + " is the broadcast address of " + subnet);
                 }
-                byte[] mac = device.getHardwareAddress();
                 if (mac != null && mac.length == MAC_BYTES) {
                     subnets.add(subnet);
                     if (found == null && inSameSubnet(address, own.getAddress(), hostBits)) {
@@ -91,6 +104,11 @@ public final class VirtualIp {
                             + (subnets.isEmpty() ? "none" : String.join(", ", subnets)) + ")");
         }
         return found;
+    }
+
+    private static boolean stillExists(NetworkInterface device) throws SocketException {
+        NetworkInterface current = NetworkInterface.getByName(device.getName());
+        return current != null && current.getIndex() == device.getIndex();
     }
 
     private static boolean inSameSubnet(InetAddress first, InetAddress second, int hostBits) {
