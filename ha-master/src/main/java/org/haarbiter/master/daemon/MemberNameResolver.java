@@ -75,6 +75,8 @@ final class MemberNameResolver implements AutoCloseable {
 
     private final Map<Key, Lookup> lookups = new ConcurrentHashMap<>();
     private final Map<Key, SortedSet<String>> results = new ConcurrentHashMap<>();
+    private final List<Key> namedMembers = new ArrayList<>();
+    private Map<String, Group> scannedGroups = Map.of();
     private long scannedNanos;
 
     MemberNameResolver(long nowNanos) {
@@ -97,19 +99,27 @@ final class MemberNameResolver implements AutoCloseable {
         if (!arbiter.isLeader()) {
             return;
         }
-        for (Group group : state.groups().values()) {
-            for (Member member : group.members().values()) {
-                if (group.isResolvedByLeader(member.name())) {
-                    startIfDue(
-                            new Key(
-                                    group.name(),
-                                    member.name(),
-                                    member.address().host()),
-                            arbiter.reportsOf(group.name()).get(member.name()),
-                            nowNanos);
+        for (Key key : namedMembers(state)) {
+            startIfDue(key, arbiter.reportsOf(key.group()).get(key.member()), nowNanos);
+        }
+    }
+
+    /** The members whose names the leader resolves. Scans the fleet only after a group has changed. */
+    @SuppressWarnings("ReferenceEquality") // states share the map until then, and equals would scan it
+    private List<Key> namedMembers(ClusterState state) {
+        if (state.groups() != scannedGroups) {
+            scannedGroups = state.groups();
+            namedMembers.clear();
+            for (Group group : state.groups().values()) {
+                for (Member member : group.members().values()) {
+                    if (group.isResolvedByLeader(member.name())) {
+                        namedMembers.add(new Key(
+                                group.name(), member.name(), member.address().host()));
+                    }
                 }
             }
         }
+        return namedMembers;
     }
 
     private static boolean isRecorded(ClusterState state, Key key) {
