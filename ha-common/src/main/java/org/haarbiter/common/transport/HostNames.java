@@ -7,16 +7,10 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.UnknownHostException;
 import java.security.Security;
-import java.util.List;
 import org.haarbiter.common.model.HostPort;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.LoggerFactory;
 
 /** Lookups of host names whose addresses change at a restart, as in containers. Thread-safe; every lookup blocks. */
 public final class HostNames {
-    /** How often a connected link checks that its host name still resolves to the address that it is connected to. */
-    public static final long RECHECK_MILLIS = 2_000;
-
     private static final String REMEDY = "; correct the name, or try again when DNS has this host's address";
 
     private HostNames() {}
@@ -25,17 +19,6 @@ public final class HostNames {
     public static void limitCaching() {
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
-    }
-
-    /** The host's address if it no longer resolves to the old one. Null if it still does, or if the lookup fails. */
-    public static @Nullable InetAddress newAddress(String host, InetAddress old) {
-        try {
-            List<InetAddress> addresses = List.of(InetAddress.getAllByName(host));
-            return addresses.contains(old) ? null : addresses.get(0);
-        } catch (UnknownHostException e) {
-            LoggerFactory.getLogger(HostNames.class).debug("cannot resolve {}", host, e);
-            return null;
-        }
     }
 
     /**

@@ -320,10 +320,9 @@ public final class LinkClient implements AutoCloseable {
     }
 
     private final class Handler extends SimpleChannelInboundHandler<LinkFrame> {
+        private final HostNameRecheck nameRecheck = new HostNameRecheck(remote, linkLoop.resolvers(), ticker.nanos());
         private @Nullable String reason;
         private int idleTicks;
-        private long recheckedNanos = ticker.nanos();
-        private boolean rechecking;
 
         /** The last full heartbeat sent. */
         private @Nullable Heartbeat baseHeartbeat;
@@ -418,27 +417,14 @@ public final class LinkClient implements AutoCloseable {
 
         /** A stale answer may have led to another master or agent, which would keep the connection alive. */
         private void recheckName(ChannelHandlerContext context) {
-            long nowNanos = ticker.nanos();
-            if (rechecking
-                    || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS)
-                    || remote.numeric()
-                    || !(context.channel().remoteAddress() instanceof InetSocketAddress peer)) {
-                return;
-            }
-            recheckedNanos = nowNanos;
-            rechecking = true;
-            linkLoop.resolvers().execute(() -> {
-                InetAddress moved = HostNames.newAddress(remote.host(), peer.getAddress());
-                Frames.execute(loop, () -> {
-                    rechecking = false;
-                    if (moved != null) {
+            nameRecheck.startIfDue(
+                    context.channel().remoteAddress(),
+                    ticker.nanos(),
+                    (old, moved) -> Frames.execute(loop, () -> {
                         address = moved;
-                        recordReason("its name no longer resolves to "
-                                + peer.getAddress().getHostAddress());
+                        recordReason("its name no longer resolves to " + old.getHostAddress());
                         var unused = context.close();
-                    }
-                });
-            });
+                    }));
         }
 
         /** Encodes a message for this connection, as a delta if only the progress values have changed. */

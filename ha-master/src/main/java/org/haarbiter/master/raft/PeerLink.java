@@ -38,7 +38,7 @@ import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.protocol.FormatVersion;
 import org.haarbiter.common.protocol.GenerationRequest;
 import org.haarbiter.common.protocol.GenerationResponse;
-import org.haarbiter.common.transport.HostNames;
+import org.haarbiter.common.transport.HostNameRecheck;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,6 +59,7 @@ final class PeerLink {
     private final PeerTransport transport;
     private final HostPort peer;
     private final EventLoop loop;
+    private final HostNameRecheck nameRecheck;
 
     private final Map<Long, Call> calls = new LinkedHashMap<>();
     private final List<CompletableFuture<Void>> awaitingReady = new ArrayList<>();
@@ -69,10 +70,6 @@ final class PeerLink {
     private boolean failureLogged;
     private boolean mismatchLogged;
     private int missedPings;
-    private long recheckedNanos = System.nanoTime();
-
-    /** Cleared by the lookup's thread. */
-    private volatile boolean rechecking;
 
     /** The generation last sent on the current connection. */
     private long sentGeneration;
@@ -94,6 +91,7 @@ final class PeerLink {
         this.transport = transport;
         this.peer = peer;
         this.loop = loop;
+        this.nameRecheck = new HostNameRecheck(peer, transport::resolve, System.nanoTime());
     }
 
     /** Starts connecting, and reconnects until {@link #close}. */
@@ -288,22 +286,9 @@ final class PeerLink {
 
     /** A stale answer may have led to another master, which responds to pings but rejects the Raft requests for this one. */
     private void recheckName(Channel current) {
-        long nowNanos = System.nanoTime();
-        if (rechecking
-                || nowNanos - recheckedNanos < TimeUnit.MILLISECONDS.toNanos(HostNames.RECHECK_MILLIS)
-                || peer.numeric()
-                || !(current.remoteAddress() instanceof InetSocketAddress remote)) {
-            return;
-        }
-        recheckedNanos = nowNanos;
-        rechecking = true;
-        transport.resolve(() -> {
-            InetAddress moved = HostNames.newAddress(peer.host(), remote.getAddress());
-            rechecking = false;
-            if (moved != null) {
-                LOG.info("master {} has moved to {}; reconnecting", peer, moved.getHostAddress());
-                current.close();
-            }
+        nameRecheck.startIfDue(current.remoteAddress(), System.nanoTime(), (old, moved) -> {
+            LOG.info("master {} has moved to {}; reconnecting", peer, moved.getHostAddress());
+            current.close();
         });
     }
 
