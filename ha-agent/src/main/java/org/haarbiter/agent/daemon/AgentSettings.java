@@ -13,6 +13,7 @@ import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.VirtualIpStatus;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
@@ -131,7 +132,7 @@ public record AgentSettings(
                 kind == EngineKind.MYSQL || kind == EngineKind.MARIADB || kind == EngineKind.REDIS,
                 VIRTUAL_IPS,
                 texts,
-                "not supported for engine " + SettingsSection.kebab(kind));
+                "not supported for engine " + EnumLabels.kebab(kind));
         List<InetAddress> own = Stream.of(identity.address(), identity.agent())
                 .map(address -> NetUtil.createInetAddressFromIpAddressString(address.host()))
                 .toList();

@@ -1,11 +1,12 @@
 package org.haarbiter.cli.command;
 
-import static org.haarbiter.common.settings.SettingsSection.kebab;
+import static org.haarbiter.common.model.text.EnumLabels.kebab;
 
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.TreeMap;
 import org.haarbiter.common.api.EndpointGroupSpec;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.settings.SettingsException;
 import org.haarbiter.common.settings.SettingsReader;
 import org.haarbiter.common.settings.SettingsSection;
@@ -28,20 +29,6 @@ final class EndpointFile {
     private enum Mode {
         ALL,
         FIRST
-    }
-
-    private enum CheckKind {
-        TCP,
-        HTTP,
-        HTTPS,
-        TLS,
-        ZOOKEEPER,
-        KAFKA,
-        KAFKA_CONTROLLER,
-        ROCKETMQ_NAMESERVER,
-        ROCKETMQ_BROKER,
-        ROCKETMQ_CONTROLLER,
-        GRPC
     }
 
     private enum Certificate {
@@ -89,13 +76,12 @@ final class EndpointFile {
 
     private static EndpointGroupSpec.Check check(SettingsSection section) {
         CheckKind kind = section.oneOf("kind", CheckKind.class);
-        boolean isHttp = kind == CheckKind.HTTP || kind == CheckKind.HTTPS;
-        boolean isProtocol = !isHttp && kind != CheckKind.TCP && kind != CheckKind.TLS;
-        boolean tls = isProtocol && section.flag("tls", false);
+        boolean isHttp = kind.isHttp();
+        boolean tls = kind.isProtocol() && section.flag("tls", false);
         boolean usesTls = tls || kind == CheckKind.TLS || kind == CheckKind.HTTPS;
         int interval = section.intAt("interval-millis", DEFAULT_INTERVAL_MILLIS, 200, MAX_INTERVAL_MILLIS);
         return new EndpointGroupSpec.Check(
-                kebab(kind),
+                kind.label(),
                 section.intAt("port", 1, 65_535),
                 isHttp ? section.string("path", "/") : "",
                 usesTls || isHttp || kind == CheckKind.GRPC ? optional(section, "host") : "",

@@ -1,6 +1,6 @@
 package org.haarbiter.cli.command;
 
-import static org.haarbiter.common.settings.SettingsSection.kebab;
+import static org.haarbiter.common.model.text.EnumLabels.kebab;
 
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package org.haarbiter.common.join;
 
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 
 /** The routes of the join port. Each takes a {@code JoinRequest} by POST, and returns a {@code JoinResponse}. */
 public enum JoinRoute {
@@ -21,6 +21,6 @@ public enum JoinRoute {
 
     /** The HTTP path, such as {@code /v1/enroll-agent}. */
     public String path() {
-        return "/v1/" + SettingsSection.kebab(this);
+        return "/v1/" + EnumLabels.kebab(this);
     }
 }

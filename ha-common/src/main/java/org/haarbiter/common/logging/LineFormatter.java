@@ -8,7 +8,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 import java.util.logging.Formatter;
 import java.util.logging.LogRecord;
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 
 /**
  * Formats a log record as text or as JSON. Replaces the JDK's formatter, which parses its pattern for every line,
@@ -60,7 +60,7 @@ final class LineFormatter extends Formatter {
     private String json(LogRecord event, LogLevel level) {
         StringBuilder json = new StringBuilder("{");
         appendField(json, "time", TIME.format(event.getInstant()));
-        appendField(json, "level", SettingsSection.kebab(level));
+        appendField(json, "level", EnumLabels.kebab(level));
         appendField(json, "logger", String.valueOf(event.getLoggerName()));
         if (!Logging.label().isEmpty()) {
             appendField(json, "server", Logging.label());

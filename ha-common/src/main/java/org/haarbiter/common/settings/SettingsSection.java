@@ -8,7 +8,6 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
@@ -16,6 +15,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.jspecify.annotations.Nullable;
 import org.snakeyaml.engine.v2.common.ScalarStyle;
 import org.snakeyaml.engine.v2.nodes.MappingNode;
@@ -422,17 +422,12 @@ public final class SettingsSection {
 
     private static <E extends Enum<E>> Function<String, @Nullable E> constant(E[] constants) {
         return text -> Arrays.stream(constants)
-                .filter(constant -> kebab(constant).equals(text))
+                .filter(constant -> EnumLabels.kebab(constant).equals(text))
                 .findFirst()
                 .orElse(null);
     }
 
     private static <E extends Enum<E>> String joinNames(E[] constants) {
-        return Arrays.stream(constants).map(SettingsSection::kebab).collect(Collectors.joining(", "));
-    }
-
-    /** Formats a constant for settings, commands and reports: {@code HELD_BY_TWO} becomes {@code held-by-two}. */
-    public static String kebab(Enum<?> constant) {
-        return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
+        return Arrays.stream(constants).map(EnumLabels::kebab).collect(Collectors.joining(", "));
     }
 }

@@ -9,12 +9,12 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.haarbiter.common.api.ChangeView;
 import org.haarbiter.common.api.ChangesView;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.master.core.commands.ChangeCommands;
 import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.state.Change;
@@ -92,7 +92,7 @@ public final class ChangeViewBuilder {
                 request.actor(),
                 request.reason(),
                 request.summary(),
-                Views.label(change.outcome()).replace('_', '-'),
+                EnumLabels.kebab(change.outcome()),
                 change.before() == null ? "" : change.before().subject(),
                 names.stream()
                         .map(name -> new ChangeView.ChangedValue(
@@ -111,7 +111,7 @@ public final class ChangeViewBuilder {
         if (setting instanceof Setting.GroupPolicy policy) {
             flatten("", MAPPER.valueToTree(policy.policy()), values);
             // Its only strings are enum constants.
-            values.replaceAll((name, value) -> value.toLowerCase(Locale.ROOT).replace('_', '-'));
+            values.replaceAll((name, value) -> EnumLabels.kebab(value));
         } else if (setting instanceof Setting.Primary primary) {
             values.put("primary", primary.member());
         } else if (setting instanceof Setting.TrafficRule rule && !rule.rule().equals(TrafficClass.REMOVED)) {

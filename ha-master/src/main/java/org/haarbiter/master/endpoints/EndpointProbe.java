@@ -36,6 +36,7 @@ import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLParameters;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
 import org.haarbiter.master.core.state.EndpointCheck;
@@ -134,7 +135,7 @@ final class EndpointProbe {
         connecting.addListener(connected -> {
             if (!connected.isSuccess()) {
                 onFailure(connected.cause());
-            } else if (check.kind() == EndpointCheck.Kind.TCP) {
+            } else if (check.kind() == CheckKind.TCP) {
                 finish(Result.SUCCESS, "connected");
             } else if (!check.usesTls()) {
                 sendRequest(connecting.channel());
@@ -151,7 +152,7 @@ final class EndpointProbe {
             handler.handshakeFuture().addListener(handshake -> {
                 if (!handshake.isSuccess()) {
                     onFailure(handshake.cause());
-                } else if (check.kind() == EndpointCheck.Kind.TLS) {
+                } else if (check.kind() == CheckKind.TLS) {
                     finish(Result.SUCCESS, handler.engine().getSession().getProtocol() + " handshake done");
                 } else {
                     sendRequest(socket);
@@ -177,7 +178,7 @@ final class EndpointProbe {
         SSLParameters parameters = handler.engine().getSSLParameters();
         // Host name verification is meaningless without a trusted CA.
         parameters.setEndpointIdentificationAlgorithm(check.verifyCertificate() ? "HTTPS" : "");
-        if (check.kind() == EndpointCheck.Kind.GRPC) {
+        if (check.kind() == CheckKind.GRPC) {
             parameters.setApplicationProtocols(new String[] {"h2"});
         }
         handler.engine().setSSLParameters(parameters);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.codec.EndpointReportCodec;
@@ -13,7 +14,6 @@ import org.haarbiter.master.core.observed.EndpointReport.CheckResult;
 import org.haarbiter.master.core.observed.EndpointReport.ClusterView;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.EndpointCheck;
-import org.haarbiter.master.core.state.EndpointCheck.Kind;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -28,7 +28,7 @@ class EndpointClusterProblemsTest {
             '?', new CheckResult(true, ""));
 
     /** Each string has one endpoint's result from each master: a key of {@link #RESULTS}, or - for none. */
-    private static List<Problem> problems(Kind kind, String a, String b) {
+    private static List<Problem> problems(CheckKind kind, String a, String b) {
         CheckedEndpoint endpoint = new CheckedEndpoint(
                 "10.0.0.1", "", 1, 0, 0, new CheckedEndpoint.State(CheckedEndpoint.Health.HEALTHY, "", 0, true, null));
         EndpointCheck check = new EndpointCheck(kind, 1, "", "", 0, "", "", false, false, 1_000, 500, 2, 3);
@@ -53,21 +53,21 @@ class EndpointClusterProblemsTest {
 
     @Test
     void noLeaderNeedsAMajorityForEveryEndpoint() {
-        assertThat(problems(Kind.KAFKA_CONTROLLER, "FFL", "FF-"))
+        assertThat(problems(CheckKind.KAFKA_CONTROLLER, "FFL", "FF-"))
                 .extracting(Problem::code)
                 .containsExactly(ProblemCode.ENDPOINT_NO_LEADER);
-        assertThat(problems(Kind.KAFKA_CONTROLLER, "FLL", "FFF")).isEmpty();
-        assertThat(problems(Kind.KAFKA_CONTROLLER, "F?-", "FFF")).isEmpty();
-        assertThat(problems(Kind.ZOOKEEPER, "FFF", "FFF")).isEmpty();
+        assertThat(problems(CheckKind.KAFKA_CONTROLLER, "FLL", "FFF")).isEmpty();
+        assertThat(problems(CheckKind.KAFKA_CONTROLLER, "F?-", "FFF")).isEmpty();
+        assertThat(problems(CheckKind.ZOOKEEPER, "FFF", "FFF")).isEmpty();
     }
 
     @Test
     void differentMembersNeedAMajorityForBothEndpoints() {
-        assertThat(problems(Kind.KAFKA, "111", "221"))
+        assertThat(problems(CheckKind.KAFKA, "111", "221"))
                 .extracting(Problem::message)
                 .containsExactly("The endpoints disagree about their cluster: one according to a; two according to b.");
-        assertThat(problems(Kind.KAFKA, "111", "211")).isEmpty();
-        assertThat(problems(Kind.KAFKA, "111", "FFF")).isEmpty();
+        assertThat(problems(CheckKind.KAFKA, "111", "211")).isEmpty();
+        assertThat(problems(CheckKind.KAFKA, "111", "FFF")).isEmpty();
     }
 
     @Test

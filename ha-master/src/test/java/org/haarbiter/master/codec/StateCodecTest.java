@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MasterAddresses;
 import org.haarbiter.common.model.PreparationTask.Action;
@@ -171,25 +172,13 @@ class StateCodecTest {
                 new DnsEntries.RecordsSet(new StaticRecords("mail", "A", "north", 0, List.of()), "me", "old", 5),
                 new DnsEntries.EndpointGroupSet(
                         endpoints(new EndpointCheck(
-                                EndpointCheck.Kind.GRPC,
-                                443,
-                                "",
-                                "",
-                                0,
-                                "",
-                                "shop.Cart",
-                                true,
-                                false,
-                                2_000,
-                                500,
-                                2,
-                                3)),
+                                CheckKind.GRPC, 443, "", "", 0, "", "shop.Cart", true, false, 2_000, 500, 2, 3)),
                         "me",
                         "new",
                         5),
                 new DnsEntries.EndpointGroupSet(
                         endpoints(new EndpointCheck(
-                                EndpointCheck.Kind.HTTPS,
+                                CheckKind.HTTPS,
                                 443,
                                 "/up",
                                 "web.example",

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
@@ -188,7 +189,7 @@ class ZoneBuilderTest {
                 5,
                 EndpointGroup.Mode.ALL,
                 1,
-                new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 2),
+                new EndpointCheck(CheckKind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 2),
                 new TreeMap<>(),
                 0,
                 0,

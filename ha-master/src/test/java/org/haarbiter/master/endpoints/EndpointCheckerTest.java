@@ -35,6 +35,7 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLServerSocket;
 import javax.net.ssl.SSLSocket;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.TestCa;
@@ -42,7 +43,6 @@ import org.haarbiter.common.tls.TlsSettings;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.state.CheckedEndpoint;
 import org.haarbiter.master.core.state.EndpointCheck;
-import org.haarbiter.master.core.state.EndpointCheck.Kind;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -69,7 +69,7 @@ class EndpointCheckerTest {
 
     // Checks
 
-    private static EndpointCheck check(Kind kind, int port) {
+    private static EndpointCheck check(CheckKind kind, int port) {
         return new EndpointCheck(
                 kind,
                 port,
@@ -246,22 +246,22 @@ class EndpointCheckerTest {
             socket.getOutputStream().write(ProtocolResponses.kafkaMetadata(1));
             drainUntilClosed(socket);
         });
-        assertThat(runCheck(check(Kind.KAFKA, port)))
+        assertThat(runCheck(check(CheckKind.KAFKA, port)))
                 .isEqualTo(new EndpointReport.CheckResult(true, "lists brokers 1 of cluster c"));
-        configure(check(Kind.KAFKA, port), 2);
+        configure(check(CheckKind.KAFKA, port), 2);
         EndpointReport.ClusterView view = new EndpointReport.ClusterView(false, "brokers 1 of cluster c");
         await(() -> new EndpointReport.CheckResult(true, "lists brokers 1 of cluster c", view).equals(latestResult()));
     }
 
     @Test
     void tcpCheckPassesOnOpenPort() throws IOException {
-        assertThat(runCheck(check(Kind.TCP, startServer(EndpointCheckerTest::drainUntilClosed))))
+        assertThat(runCheck(check(CheckKind.TCP, startServer(EndpointCheckerTest::drainUntilClosed))))
                 .isEqualTo(new EndpointReport.CheckResult(true, "connected"));
     }
 
     @Test
     void tcpCheckFailsOnClosedPort() throws IOException {
-        EndpointReport.CheckResult result = runCheck(check(Kind.TCP, closedPort()));
+        EndpointReport.CheckResult result = runCheck(check(CheckKind.TCP, closedPort()));
         assertThat(result.healthy()).isFalse();
         assertThat(result.detail()).startsWith("connecting: Connection refused");
     }
@@ -271,9 +271,9 @@ class EndpointCheckerTest {
     @Test
     void httpCheckMatchesStatus() throws IOException {
         int port = startHttpServer(exchange -> respond(exchange, 302, ""));
-        assertThat(runCheck(check(Kind.HTTP, port)))
+        assertThat(runCheck(check(CheckKind.HTTP, port)))
                 .isEqualTo(new EndpointReport.CheckResult(true, "returned status 302"));
-        assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "")))
+        assertThat(runCheck(expecting(check(CheckKind.HTTP, port), 200, "")))
                 .isEqualTo(new EndpointReport.CheckResult(false, "returned status 302 (expected 200)"));
     }
 
@@ -281,9 +281,9 @@ class EndpointCheckerTest {
     void httpCheckMatchesTextAnywhereInBody() throws IOException {
         int port = startHttpServer(
                 exchange -> respond(exchange, 200, "x".repeat(60_000) + " état: ok" + "x".repeat(60_000)));
-        assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "état: ok")))
+        assertThat(runCheck(expecting(check(CheckKind.HTTP, port), 200, "état: ok")))
                 .isEqualTo(new EndpointReport.CheckResult(true, "returned status 200 and the expected body"));
-        assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "state: ok")))
+        assertThat(runCheck(expecting(check(CheckKind.HTTP, port), 200, "state: ok")))
                 .isEqualTo(new EndpointReport.CheckResult(
                         false, "returned status 200, without 'state: ok' in the first 65536 bytes of the body"));
     }
@@ -300,8 +300,8 @@ class EndpointCheckerTest {
                 sent.addAndGet(chunk.length);
             }
         });
-        assertThat(runCheck(check(Kind.HTTP, port)).healthy()).isTrue();
-        assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "ok")).healthy())
+        assertThat(runCheck(check(CheckKind.HTTP, port)).healthy()).isTrue();
+        assertThat(runCheck(expecting(check(CheckKind.HTTP, port), 200, "ok")).healthy())
                 .isFalse();
         assertThat(sent.get()).isGreaterThanOrEqualTo(EndpointCheck.BODY_LIMIT_BYTES);
     }
@@ -314,17 +314,17 @@ class EndpointCheckerTest {
                     + exchange.getRequestHeaders().getFirst("Host"));
             respond(exchange, 204, "");
         });
-        assertThat(runCheck(withHost(check(Kind.HTTP, port), "web.example", false))
+        assertThat(runCheck(withHost(check(CheckKind.HTTP, port), "web.example", false))
                         .healthy())
                 .isTrue();
-        assertThat(runCheck(check(Kind.HTTP, port)).healthy()).isTrue();
+        assertThat(runCheck(check(CheckKind.HTTP, port)).healthy()).isTrue();
         assertThat(requests).contains("GET /up of web.example:" + port, "GET /up of 127.0.0.1:" + port);
     }
 
     @Test
     void httpCheckFailsWithoutResponse() throws IOException {
         awaitUnhealthy(
-                check(Kind.HTTP, startServer(EndpointCheckerTest::drainUntilClosed)),
+                check(CheckKind.HTTP, startServer(EndpointCheckerTest::drainUntilClosed)),
                 "timed out after 300 ms, waiting for a response to GET /up");
     }
 
@@ -336,9 +336,9 @@ class EndpointCheckerTest {
             drainUntilClosed(socket);
         });
         awaitUnhealthy(
-                check(Kind.HTTP, port), "timed out after 300 ms, reading the body of a response with status 200");
+                check(CheckKind.HTTP, port), "timed out after 300 ms, reading the body of a response with status 200");
         // The check stops reading once the expected text has arrived.
-        assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "ok")).healthy())
+        assertThat(runCheck(expecting(check(CheckKind.HTTP, port), 200, "ok")).healthy())
                 .isTrue();
     }
 
@@ -348,12 +348,12 @@ class EndpointCheckerTest {
             InputStream in = socket.getInputStream();
             assertThat(in.read()).isEqualTo('G');
         });
-        assertThat(runCheck(check(Kind.HTTP, closingPort)).healthy()).isFalse();
+        assertThat(runCheck(check(CheckKind.HTTP, closingPort)).healthy()).isFalse();
         int sshPort = startServer(socket -> {
             socket.getOutputStream().write("SSH-2.0-OpenSSH_9.2\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
             drainUntilClosed(socket);
         });
-        EndpointReport.CheckResult result = runCheck(check(Kind.HTTP, sshPort));
+        EndpointReport.CheckResult result = runCheck(check(CheckKind.HTTP, sshPort));
         assertThat(result.healthy()).isFalse();
         assertThat(result.detail()).startsWith("reading the response to GET /up, which is not valid HTTP");
     }
@@ -367,7 +367,7 @@ class EndpointCheckerTest {
                             .getBytes(StandardCharsets.US_ASCII));
             drainUntilClosed(socket);
         });
-        assertThat(runCheck(expecting(check(Kind.HTTP, port), 200, "ok")).healthy())
+        assertThat(runCheck(expecting(check(CheckKind.HTTP, port), 200, "ok")).healthy())
                 .isTrue();
     }
 
@@ -392,14 +392,14 @@ class EndpointCheckerTest {
                 drainUntilClosed(socket);
             }
         });
-        assertThat(runCheck(check(Kind.TLS, port)))
+        assertThat(runCheck(check(CheckKind.TLS, port)))
                 .isEqualTo(new EndpointReport.CheckResult(true, "TLSv1.3 handshake done"));
-        assertThat(runCheck(withHost(check(Kind.HTTPS, port), "web.example", false))
+        assertThat(runCheck(withHost(check(CheckKind.HTTPS, port), "web.example", false))
                         .healthy())
                 .isTrue();
         assertThat(names).contains("web.example");
 
-        EndpointReport.CheckResult untrusted = runCheck(withHost(check(Kind.TLS, port), "web.example", true));
+        EndpointReport.CheckResult untrusted = runCheck(withHost(check(CheckKind.TLS, port), "web.example", true));
         assertThat(untrusted.healthy()).isFalse();
         assertThat(untrusted.detail())
                 .startsWith("TLS handshake: ")
@@ -408,11 +408,12 @@ class EndpointCheckerTest {
 
     @Test
     void tlsCheckFailsOnPlaintextServer() throws IOException {
-        assertThat(runCheckWithOwnTimeout(check(Kind.TLS, startHttpServer(exchange -> respond(exchange, 200, "ok"))))
+        assertThat(runCheckWithOwnTimeout(
+                                check(CheckKind.TLS, startHttpServer(exchange -> respond(exchange, 200, "ok"))))
                         .healthy())
                 .isFalse();
         awaitUnhealthy(
-                check(Kind.TLS, startServer(EndpointCheckerTest::drainUntilClosed)),
+                check(CheckKind.TLS, startServer(EndpointCheckerTest::drainUntilClosed)),
                 "timed out after 300 ms, TLS handshake");
     }
 
@@ -445,7 +446,7 @@ class EndpointCheckerTest {
             drainUntilClosed(socket);
             concurrent.decrementAndGet();
         });
-        configure(check(Kind.HTTP, port), 1);
+        configure(check(CheckKind.HTTP, port), 1);
         await(() -> {
             EndpointReport.CheckResult result = latestResult();
             return result != null && result.healthy();
@@ -462,14 +463,14 @@ class EndpointCheckerTest {
     @Test
     void keepsResultsOfUnchangedEndpointsAndDropsRemovedOnes() throws IOException {
         int port = startServer(EndpointCheckerTest::drainUntilClosed);
-        EndpointCheck check = check(Kind.TCP, port);
+        EndpointCheck check = check(CheckKind.TCP, port);
         runCheckWithOwnTimeout(check);
         configure(check, 7);
         EndpointReport.GroupResults group =
                 Objects.requireNonNull(report().groups().get("web"));
         assertThat(group.setIndex()).isEqualTo(7);
         assertThat(group.results()).containsKey("a");
-        configure(check(Kind.HTTP, port), 8);
+        configure(check(CheckKind.HTTP, port), 8);
         assertThat(Objects.requireNonNull(report().groups().get("web")).results())
                 .isEmpty();
         checker.setEndpoints(new TreeMap<>());

@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.master.codec.EndpointReportCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.DefaultPolicies;
@@ -83,7 +84,7 @@ class EndpointVoteCollectorTest {
                 5,
                 EndpointGroup.Mode.ALL,
                 1,
-                new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 3),
+                new EndpointCheck(CheckKind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 3),
                 new TreeMap<>(),
                 0,
                 0,

@@ -13,8 +13,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.master.core.state.EndpointCheck;
-import org.haarbiter.master.core.state.EndpointCheck.Kind;
 import org.haarbiter.master.endpoints.EndpointProbe.Outcome;
 
 /** Builds responses to protocol checks, and passes them through the handlers that a master uses. */
@@ -24,7 +24,7 @@ final class ProtocolResponses {
     private ProtocolResponses() {}
 
     /** Returns the first outcome. Fails on any exception other than an HTTP/2 protocol error. */
-    static Outcome read(Kind kind, byte[] response, int chunkBytes) {
+    static Outcome read(CheckKind kind, byte[] response, int chunkBytes) {
         EndpointCheck check = new EndpointCheck(kind, 1, "", "", 0, "", "", false, false, 1_000, 500, 2, 3);
         List<Outcome> outcomes = new ArrayList<>();
         List<Throwable> bugs = new ArrayList<>();
@@ -54,7 +54,7 @@ final class ProtocolResponses {
     }
 
     /** A response of a healthy server. */
-    static byte[] healthy(Kind kind) {
+    static byte[] healthy(CheckKind kind) {
         return switch (kind) {
             case ZOOKEEPER -> zooKeeper("follower");
             case KAFKA -> kafkaMetadata(2, 1);

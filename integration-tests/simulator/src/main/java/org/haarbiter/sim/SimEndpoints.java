@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.master.core.commands.CommandArguments;
 import org.haarbiter.master.core.observed.EndpointReport;
 import org.haarbiter.master.core.state.CheckedEndpoint;
@@ -22,7 +23,7 @@ final class SimEndpoints {
     private static final String GROUP = "web";
     private static final int INTERVAL_MILLIS = 300;
     private static final EndpointCheck CHECK =
-            new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, INTERVAL_MILLIS, 200, 2, 2);
+            new EndpointCheck(CheckKind.TCP, 443, "", "", 0, "", "", false, false, INTERVAL_MILLIS, 200, 2, 2);
 
     /** The time without a probe after which a master no longer reports on an endpoint. */
     private static final long STALE_NANOS = 3L * INTERVAL_MILLIS * 1_000_000;

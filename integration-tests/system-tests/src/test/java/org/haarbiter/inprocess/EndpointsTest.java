@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.net.FreeEndpoint;
 import org.haarbiter.common.settings.Timing;
 import org.haarbiter.master.core.commands.CommandArguments;
@@ -91,8 +92,7 @@ class EndpointsTest {
                 5,
                 EndpointGroup.Mode.ALL,
                 1,
-                new EndpointCheck(
-                        EndpointCheck.Kind.HTTP, port, "/up", "", 200, "ok", "", false, false, 500, 400, 2, 2),
+                new EndpointCheck(CheckKind.HTTP, port, "/up", "", 200, "ok", "", false, false, 500, 400, 2, 2),
                 new TreeMap<>(),
                 0,
                 0,

@@ -12,8 +12,8 @@ import java.time.ZoneOffset;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.os.DaemonThreads;
-import org.haarbiter.common.settings.SettingsSection;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -91,7 +91,7 @@ public final class Breaker {
     public Breaker(Kind kind, String name, Predicate<Throwable> isFailure) {
         this.kind = kind;
         this.isFailure = isFailure;
-        String label = SettingsSection.kebab(kind);
+        String label = EnumLabels.kebab(kind);
         this.breaker = CircuitBreaker.of(
                 label + " " + name,
                 CircuitBreakerConfig.custom()

@@ -1,6 +1,6 @@
 package org.haarbiter.member.jobs;
 
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.member.core.Account;
 
 /**
@@ -22,7 +22,7 @@ public record Anomaly(Kind kind, Account account, long member, String message) {
 
         /** The display name. */
         public String label() {
-            return SettingsSection.kebab(this);
+            return EnumLabels.kebab(this);
         }
     }
 }

@@ -7,7 +7,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings;
 import org.haarbiter.member.core.Bindings.Owner;
@@ -59,7 +59,7 @@ public final class ConsistencyAudit {
 
         /** The display name. */
         public String label() {
-            return SettingsSection.kebab(this);
+            return EnumLabels.kebab(this);
         }
     }
 

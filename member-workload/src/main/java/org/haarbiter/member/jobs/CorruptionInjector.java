@@ -3,7 +3,7 @@ package org.haarbiter.member.jobs;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.Shard;
@@ -28,7 +28,7 @@ public final class CorruptionInjector {
 
         /** The name on the command line. */
         public String label() {
-            return SettingsSection.kebab(this);
+            return EnumLabels.kebab(this);
         }
     }
 

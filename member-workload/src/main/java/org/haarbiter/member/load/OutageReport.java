@@ -10,8 +10,8 @@ import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.settings.SettingsException;
-import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,7 +79,7 @@ public record OutageReport(
                 item -> rows.computeIfAbsent(item, key -> new ArrayList<>()).add(item));
         List<RequestCount> counts = new ArrayList<>();
         rows.forEach((first, row) -> counts.add(new RequestCount(
-                SettingsSection.kebab(first.request()),
+                EnumLabels.kebab(first.request()),
                 first.status(),
                 first.failed() ? row.size() : 0,
                 first.failed() ? 0 : row.size(),

@@ -1,7 +1,7 @@
 package org.haarbiter.member.migration;
 
 import java.util.List;
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.MemberProfile;
 import org.haarbiter.member.core.ShardException;
@@ -97,7 +97,7 @@ public final class FindingResolver {
             Account added = action == Action.TRIM ? trim(finding.account()) : resolution.renamed();
             context.metadata.recordDecision(
                     open.id(),
-                    SettingsSection.kebab(action) + (added == null ? "" : " to " + added) + ": " + resolution.reason());
+                    EnumLabels.kebab(action) + (added == null ? "" : " to " + added) + ": " + resolution.reason());
             if (!accepted) {
                 long shardVersion = context.shards.read(List.of(finding.member())).stream()
                         .mapToLong(MemberProfile::version)

@@ -17,7 +17,7 @@ import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.member.core.Account;
 import org.haarbiter.member.core.Bindings.BindResponse;
 import org.haarbiter.member.core.Bindings.Result;
@@ -89,7 +89,7 @@ final class LegacyDatabase implements MigrationDatabase {
         Map<Long, LegacyMember> members = new TreeMap<>();
         for (LegacyMember row : sql.query(sql.prepare(query, values), LegacyDatabase::readMember)) {
             if (row.id() < 1 || row.version() < 1) {
-                throw new MigrationException(SettingsSection.kebab(query) + " must return positive IDs and versions,"
+                throw new MigrationException(EnumLabels.kebab(query) + " must return positive IDs and versions,"
                         + " got member " + row.id() + " with version " + row.version() + ".");
             }
             members.merge(

@@ -1,6 +1,6 @@
 package org.haarbiter.member.read;
 
-import org.haarbiter.common.settings.SettingsSection;
+import org.haarbiter.common.model.text.EnumLabels;
 
 /** Where a member was read. */
 public enum Source {
@@ -12,7 +12,7 @@ public enum Source {
     /** The legacy database, during a migration. */
     LEGACY;
 
-    private final String label = SettingsSection.kebab(this);
+    private final String label = EnumLabels.kebab(this);
 
     /** The name in the {@code Source} header and in metrics. */
     public String label() {

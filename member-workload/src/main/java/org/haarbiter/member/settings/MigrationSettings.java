@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.haarbiter.common.model.text.EnumLabels;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.common.settings.SettingsSection;
 import org.jspecify.annotations.Nullable;
@@ -68,7 +69,7 @@ public record MigrationSettings(
         SettingsSection texts = section.section("statements");
         Map<Query, String> statements = new EnumMap<>(Query.class);
         for (Query query : Query.values()) {
-            String key = SettingsSection.kebab(query);
+            String key = EnumLabels.kebab(query);
             String sql = texts.string(key, SQL, "an SQL statement");
             String used = PARAMETER
                     .matcher(sql)

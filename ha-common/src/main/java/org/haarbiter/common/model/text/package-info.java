@@ -1,4 +1,4 @@
-/** Makes untrusted text safe to log and display. */
+/** Text for logs and displays: sanitizes untrusted text, and spells enum constants. */
 @NullMarked
 package org.haarbiter.common.model.text;
 

@@ -14,6 +14,7 @@ import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.SiteSpec;
 import org.haarbiter.common.api.TrafficClassSpec;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.NameSyntax;
 import org.haarbiter.common.model.position.PositionKind;
@@ -172,7 +173,7 @@ public final class CommandArguments {
         }
         EndpointGroupSpec.Check checkSpec = spec.check();
         EndpointCheck check = new EndpointCheck(
-                parseEnum("check: kind", checkSpec.kind(), List.of(EndpointCheck.Kind.values())),
+                parseEnum("check: kind", checkSpec.kind(), List.of(CheckKind.values())),
                 checkSpec.port(),
                 checkSpec.path(),
                 checkSpec.host(),
@@ -278,7 +279,7 @@ public final class CommandArguments {
     }
 
     static String label(Enum<?> constant) {
-        if (constant instanceof EndpointCheck.Kind kind) {
+        if (constant instanceof CheckKind kind) {
             return kind.label();
         }
         return constant instanceof SitePolicy policy

@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.state;
 
 import java.util.Locale;
+import org.haarbiter.common.model.CheckKind;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,13 +9,13 @@ import org.jspecify.annotations.Nullable;
  *
  * @param kind the operation that has to succeed
  * @param port the port to check, 1 to 65535
- * @param path the path that {@link Kind#HTTP} and {@link Kind#HTTPS} request; empty otherwise
+ * @param path the path that {@link CheckKind#HTTP} and {@link CheckKind#HTTPS} request; empty otherwise
  * @param host the Host header and the TLS server name; empty for the endpoint's address
  * @param expectedStatus the HTTP response status, 100 to 599; 0 for any from 200 to 399
  * @param expectedBody the text that must occur in the first {@link #BODY_LIMIT_BYTES} of the HTTP response; empty for
  *     any body
- * @param service the service whose health {@link Kind#GRPC} requests; empty for the whole server, and for other kinds
- * @param tls whether a {@linkplain Kind#isProtocol protocol check} connects with TLS; false for other kinds
+ * @param service the service whose health {@link CheckKind#GRPC} requests; empty for the whole server, and for other kinds
+ * @param tls whether a {@linkplain CheckKind#isProtocol protocol check} connects with TLS; false for other kinds
  * @param verifyCertificate whether the server certificate must be issued by a CA that the master trusts, and match
  *     {@code host}
  * @param intervalMillis the time between two checks of an endpoint, with 10% jitter
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param fall the number of consecutive failures after which it considers an endpoint unhealthy
  */
 public record EndpointCheck(
-        Kind kind,
+        CheckKind kind,
         int port,
         String path,
         String host,
@@ -49,58 +50,9 @@ public record EndpointCheck(
     private static final String SERVICE_PATTERN = "[!-~]{1," + MAX_TEXT_LENGTH + "}";
     private static final String HOST_PATTERN = "[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?";
 
-    /** The operation that has to succeed. */
-    public enum Kind {
-        /** A connection is accepted. */
-        TCP,
-        /** A request gets the expected response. */
-        HTTP,
-        /** A request over TLS gets the expected response. */
-        HTTPS,
-        /** A TLS handshake is completed. */
-        TLS,
-        /** A ZooKeeper server is part of a quorum, or standalone. */
-        ZOOKEEPER,
-        /** A Kafka broker lists the brokers of its cluster. */
-        KAFKA,
-        /** A KRaft controller reports whether it is the active one. */
-        KAFKA_CONTROLLER,
-        /** A RocketMQ name server lists its brokers. */
-        ROCKETMQ_NAMESERVER,
-        /** A RocketMQ broker reports whether it is the primary. */
-        ROCKETMQ_BROKER,
-        /** A RocketMQ controller knows the leader of its quorum. */
-        ROCKETMQ_CONTROLLER,
-        /** The standard gRPC health service reports SERVING. */
-        GRPC;
-
-        /** The name in files and in the API, such as {@code kafka-controller}. */
-        public String label() {
-            return name().toLowerCase(Locale.ROOT).replace('_', '-');
-        }
-
-        /** True if the check requests a path. */
-        public boolean isHttp() {
-            return this == HTTP || this == HTTPS;
-        }
-
-        /** True if the check speaks the protocol of a particular server. */
-        public boolean isProtocol() {
-            return this != TCP && this != TLS && !isHttp();
-        }
-
-        /**
-         * True if a server that does not lead passes the check whether or not its cluster has a leader. Only the results
-         * of all servers together then show that there is none.
-         */
-        public boolean passesWithoutLeader() {
-            return this == KAFKA_CONTROLLER || this == ROCKETMQ_BROKER;
-        }
-    }
-
     /** True if the check begins with a TLS handshake. */
     public boolean usesTls() {
-        return tls || kind == Kind.HTTPS || kind == Kind.TLS;
+        return tls || kind == CheckKind.HTTPS || kind == CheckKind.TLS;
     }
 
     /** The reason why this check is invalid, as a sentence with the setting and its value; null if it is valid. */
@@ -127,9 +79,9 @@ public record EndpointCheck(
                     + (kind.isHttp() ? "must be at most " + MAX_TEXT_LENGTH : "only for HTTP or HTTPS checks")
                     + ")";
         }
-        if (!service.isEmpty() && (kind != Kind.GRPC || !service.matches(SERVICE_PATTERN))) {
+        if (!service.isEmpty() && (kind != CheckKind.GRPC || !service.matches(SERVICE_PATTERN))) {
             return "service: '" + service + "' ("
-                    + (kind == Kind.GRPC
+                    + (kind == CheckKind.GRPC
                             ? "must be at most " + MAX_TEXT_LENGTH + " ASCII characters, without spaces"
                             : "only for gRPC checks")
                     + ")";
@@ -137,7 +89,7 @@ public record EndpointCheck(
         if (tls && !kind.isProtocol()) {
             return "tls: true (only for protocol checks; use the kind tls or https instead)";
         }
-        boolean usesHost = usesTls() || kind.isHttp() || kind == Kind.GRPC;
+        boolean usesHost = usesTls() || kind.isHttp() || kind == CheckKind.GRPC;
         if (!host.isEmpty() && (!usesHost || !host.matches(HOST_PATTERN))) {
             return "host: '" + host + "' ("
                     + (usesHost ? "must be a host name, without a port" : "only for checks that use HTTP, gRPC or TLS")

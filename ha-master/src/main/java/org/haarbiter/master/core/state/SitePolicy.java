@@ -1,6 +1,6 @@
 package org.haarbiter.master.core.state;
 
-import java.util.Locale;
+import org.haarbiter.common.model.text.EnumLabels;
 
 /** Whether the next primary should be in the site of the current one. */
 public enum SitePolicy {
@@ -13,6 +13,6 @@ public enum SitePolicy {
 
     /** The value in settings and commands, such as {@code prefer-same}. */
     public String label() {
-        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        return EnumLabels.kebab(this);
     }
 }

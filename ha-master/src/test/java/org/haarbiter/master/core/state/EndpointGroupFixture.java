@@ -2,11 +2,12 @@ package org.haarbiter.master.core.state;
 
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.common.model.CheckKind;
 
 /** Builds endpoint groups for tests. */
 public final class EndpointGroupFixture {
     public static final EndpointCheck CHECK =
-            new EndpointCheck(EndpointCheck.Kind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 3);
+            new EndpointCheck(CheckKind.TCP, 443, "", "", 0, "", "", false, false, 1_000, 500, 2, 3);
 
     private EndpointGroup.Mode mode = EndpointGroup.Mode.ALL;
     private int minHealthy = 1;

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.haarbiter.common.model.CheckKind;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.master.core.state.CheckedEndpoint.OverrideMode;
@@ -112,8 +113,7 @@ class EndpointGroupTest {
                         5,
                         desired.mode(),
                         1,
-                        new EndpointCheck(
-                                EndpointCheck.Kind.TCP, 80, "", "", 0, "", "", false, false, 1_000, 500, 2, 3),
+                        new EndpointCheck(CheckKind.TCP, 80, "", "", 0, "", "", false, false, 1_000, 500, 2, 3),
                         desired.loads(),
                         0,
                         0,
@@ -353,50 +353,42 @@ class EndpointGroupTest {
     @Test
     void invalidCheckIsRejected() {
         assertThat(EndpointGroupFixture.CHECK.problem()).isNull();
-        assertThat(check(EndpointCheck.Kind.HTTP, "/up", "", 200, "ok", false, 500)
-                        .problem())
+        assertThat(check(CheckKind.HTTP, "/up", "", 200, "ok", false, 500).problem())
                 .isNull();
-        assertThat(check(EndpointCheck.Kind.HTTP, "up", "", 200, "", false, 500).problem())
+        assertThat(check(CheckKind.HTTP, "up", "", 200, "", false, 500).problem())
                 .startsWith("path: 'up'");
-        assertThat(check(EndpointCheck.Kind.TCP, "/up", "", 0, "", false, 500).problem())
+        assertThat(check(CheckKind.TCP, "/up", "", 0, "", false, 500).problem())
                 .startsWith("path: '/up' (only for HTTP or HTTPS checks");
-        assertThat(check(EndpointCheck.Kind.TCP, "", "", 200, "", false, 500).problem())
-                .startsWith("expected-status: 200");
-        assertThat(check(EndpointCheck.Kind.TLS, "", "", 0, "ok", false, 500).problem())
+        assertThat(check(CheckKind.TCP, "", "", 200, "", false, 500).problem()).startsWith("expected-status: 200");
+        assertThat(check(CheckKind.TLS, "", "", 0, "ok", false, 500).problem())
                 .startsWith("expected-body: 2 characters");
-        assertThat(check(EndpointCheck.Kind.HTTPS, "/", "", 0, "", true, 500).problem())
+        assertThat(check(CheckKind.HTTPS, "/", "", 0, "", true, 500).problem())
                 .startsWith("certificate: trusted (requires host");
-        assertThat(check(EndpointCheck.Kind.HTTP, "/", "a:80", 0, "", false, 500)
-                        .problem())
+        assertThat(check(CheckKind.HTTP, "/", "a:80", 0, "", false, 500).problem())
                 .startsWith("host: 'a:80'");
-        assertThat(check(EndpointCheck.Kind.HTTP, "/a b", "", 0, "", false, 500).problem())
+        assertThat(check(CheckKind.HTTP, "/a b", "", 0, "", false, 500).problem())
                 .startsWith("path: '/a b'");
-        assertThat(check(EndpointCheck.Kind.TCP, "", "", 0, "", false, 1_001).problem())
+        assertThat(check(CheckKind.TCP, "", "", 0, "", false, 1_001).problem())
                 .startsWith("timeout-millis: 1001 (must be 50 to interval-millis, 1000");
     }
 
     @Test
     void protocolSettingsAreRejectedForOtherKinds() {
-        assertThat(problem(EndpointCheck.Kind.GRPC, "cart.example", "shop.Cart", true, true))
+        assertThat(problem(CheckKind.GRPC, "cart.example", "shop.Cart", true, true))
                 .isNull();
-        assertThat(problem(EndpointCheck.Kind.GRPC, "", "a b", false, false)).startsWith("service: 'a b' (must be");
-        assertThat(problem(EndpointCheck.Kind.KAFKA, "", "a", false, false))
-                .isEqualTo("service: 'a' (only for gRPC checks)");
-        assertThat(problem(EndpointCheck.Kind.TCP, "", "", true, false))
-                .startsWith("tls: true (only for protocol checks");
-        assertThat(problem(EndpointCheck.Kind.KAFKA, "k.example", "", false, false))
-                .startsWith("host: 'k.example' (only for");
-        assertThat(problem(EndpointCheck.Kind.GRPC, "k.example", "", false, true))
-                .startsWith("certificate: trusted (only for");
+        assertThat(problem(CheckKind.GRPC, "", "a b", false, false)).startsWith("service: 'a b' (must be");
+        assertThat(problem(CheckKind.KAFKA, "", "a", false, false)).isEqualTo("service: 'a' (only for gRPC checks)");
+        assertThat(problem(CheckKind.TCP, "", "", true, false)).startsWith("tls: true (only for protocol checks");
+        assertThat(problem(CheckKind.KAFKA, "k.example", "", false, false)).startsWith("host: 'k.example' (only for");
+        assertThat(problem(CheckKind.GRPC, "k.example", "", false, true)).startsWith("certificate: trusted (only for");
     }
 
-    private static @Nullable String problem(
-            EndpointCheck.Kind kind, String host, String service, boolean tls, boolean verify) {
+    private static @Nullable String problem(CheckKind kind, String host, String service, boolean tls, boolean verify) {
         return new EndpointCheck(kind, 443, "", host, 0, "", service, tls, verify, 1_000, 500, 2, 3).problem();
     }
 
     private static EndpointCheck check(
-            EndpointCheck.Kind kind,
+            CheckKind kind,
             String path,
             String host,
             int status,
