@@ -4,6 +4,7 @@ import java.net.InetAddress;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -36,7 +37,8 @@ final class SourceNameWatcher implements AutoCloseable {
     private volatile @Nullable HostPort source;
     private volatile List<HostPort> names = List.of();
 
-    /** Confined to the caller of {@link #watch}. */
+    // Confined to the caller of watch.
+    private Map<String, HostPort> otherMembers = Map.of();
     private boolean started;
 
     // Confined to the watcher thread.
@@ -51,8 +53,12 @@ final class SourceNameWatcher implements AutoCloseable {
 
     /** Takes the source and the other members from the goal. Does not block. Must not be called concurrently. */
     void watch(Goal goal) {
+        if (Objects.equals(source, goal.source()) && otherMembers.equals(goal.otherMembers())) {
+            return;
+        }
         source = goal.source();
-        names = Stream.concat(Stream.ofNullable(goal.source()), goal.otherMembers().values().stream())
+        otherMembers = goal.otherMembers();
+        names = Stream.concat(Stream.ofNullable(goal.source()), otherMembers.values().stream())
                 .filter(address -> !address.numeric())
                 .distinct()
                 .toList();
