@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -19,6 +20,7 @@ import org.haarbiter.agent.engine.EngineSettings;
 import org.haarbiter.common.logging.LogSettings;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.settings.Timing;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -197,9 +199,7 @@ class ServerWatchdogTest {
         WatchdogClient client = new WatchdogClient(other);
         WatchdogReporter reporter = new WatchdogReporter(ServiceManager.none(), client, other.timing(), status -> {});
         client.start();
-        while (reporter.problem() == null) {
-            Thread.sleep(10);
-        }
+        Eventually.await("the agent reports a problem", Duration.ofMinutes(1)).until(() -> reporter.problem() != null);
         assertThat(reporter.problem().message()).contains("has other settings");
         assertThat(reporter.status()).isEqualTo(WatchdogStatus.NONE);
         client.close(true);

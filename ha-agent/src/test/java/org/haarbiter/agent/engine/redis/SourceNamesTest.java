@@ -4,9 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.polling.Eventually;
 import org.haarbiter.common.transport.AddressCache;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,13 +23,8 @@ class SourceNamesTest {
         assertThat(first.select(name, 0)).isEqualTo(address);
 
         AddressCache.put(name.host(), List.of());
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (!name.equals(new SourceNames(directory).nameOf(address))) {
-            assertThat(deadline - System.nanoTime())
-                    .as("time left for the file to be written")
-                    .isPositive();
-            Thread.sleep(10);
-        }
+        Eventually.await("the file is written", Duration.ofSeconds(30))
+                .until(() -> name.equals(new SourceNames(directory).nameOf(address)));
         assertThat(new SourceNames(directory).select(name, 0)).isEqualTo(address);
     }
 }
