@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The command {@code ha-agent watchdog}: one {@link ServerWatchdog} for each settings file. It follows changes of the
- * files by itself, because only the agent is told to reload.
+ * The command {@code ha-agent watchdog}: one {@link ServerWatchdog} for each settings file. It watches the files
+ * for changes, because only the agent is told to reload.
  */
 final class WatchdogProcess {
     /** The ha-agent subcommand. */
