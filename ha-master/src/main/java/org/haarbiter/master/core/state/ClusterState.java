@@ -144,21 +144,14 @@ public record ClusterState(
         Group before = groups.get(group.name());
         SortedMap<String, Group> changed = persistent(groups).plus(group.name(), group.withRevision(before, event));
         boolean sameDns = before != null && before.hasSameDnsAs(group);
-        return new ClusterState(
-                changed,
-                registered,
-                changes.trackSwitch(before, group),
-                fleetPause,
-                Evacuation.trackMove(sites, before, group),
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                sameDns ? dnsIndex : nextDnsIndex(event),
-                eventsWith(event),
-                enrollments,
-                trackSwitchover(before, group, event));
+        Builder next = new Builder(this);
+        next.groups = changed;
+        next.changes = changes.trackSwitch(before, group);
+        next.sites = Evacuation.trackMove(sites, before, group);
+        next.dnsIndex = sameDns ? dnsIndex : nextDnsIndex(event);
+        next.recentEvents = eventsWith(event);
+        next.transitions = trackSwitchover(before, group, event);
+        return next.build();
     }
 
     private long nextDnsIndex(AuditEvent event) {
@@ -176,22 +169,11 @@ public record ClusterState(
     }
 
     ClusterState withServing(SortedMap<String, Group> newGroups, AuditEvent event) {
-        SortedMap<String, Group> changed = persistent(groups).plusAll(newGroups);
-        return new ClusterState(
-                changed,
-                registered,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                nextDnsIndex(event),
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.groups = persistent(groups).plusAll(newGroups);
+        next.dnsIndex = nextDnsIndex(event);
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     ClusterState withRecords(StaticRecords newRecords, AuditEvent event) {
@@ -201,39 +183,18 @@ public record ClusterState(
         } else {
             changed.put(newRecords.key(), newRecords);
         }
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                fleetPause,
-                sites,
-                changed,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                nextDnsIndex(event),
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.records = changed;
+        next.dnsIndex = nextDnsIndex(event);
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     ClusterState withReports(ReportState changed, AuditEvent event) {
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                changed,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.reports = changed;
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     /** The state with these endpoint groups replacing those of the same names. */
@@ -277,21 +238,12 @@ public record ClusterState(
 
     private ClusterState withEndpoints(
             SortedMap<String, EndpointGroup> changed, SortedMap<String, Long> removed, long index, AuditEvent event) {
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                changed,
-                removed,
-                tombstones,
-                index,
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.endpoints = changed;
+        next.removedEndpoints = removed;
+        next.dnsIndex = index;
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     /** The state with this group adopted, and any registration or tombstone of its name removed. */
@@ -366,23 +318,11 @@ public record ClusterState(
     }
 
     ClusterState withTransition(String name, @Nullable Transition transition) {
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                recentEvents,
-                enrollments,
-                transition == null
-                        ? persistent(transitions).minus(name)
-                        : persistent(transitions).plus(name, transition));
+        Builder next = new Builder(this);
+        next.transitions = transition == null
+                ? persistent(transitions).minus(name)
+                : persistent(transitions).plus(name, transition);
+        return next.build();
     }
 
     private SortedMap<String, Transition> trackSwitchover(@Nullable Group before, Group group, AuditEvent event) {
@@ -418,21 +358,13 @@ public record ClusterState(
             SortedMap<String, SiteState> newSites,
             long index,
             List<AuditEvent> newEvents) {
-        return new ClusterState(
-                remaining,
-                registered,
-                changes,
-                fleetPause,
-                newSites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                newTombstones,
-                index,
-                newEvents,
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.groups = remaining;
+        next.sites = newSites;
+        next.tombstones = newTombstones;
+        next.dnsIndex = index;
+        next.recentEvents = newEvents;
+        return next.build();
     }
 
     /** The deleted group whose traffic class of this name may still have DNS records; null if there is none. */
@@ -445,22 +377,10 @@ public record ClusterState(
     }
 
     ClusterState withRegistered(RegisteredGroup group, AuditEvent event) {
-        SortedMap<String, RegisteredGroup> changed = persistent(registered).plus(group.group(), group);
-        return new ClusterState(
-                groups,
-                changed,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.registered = persistent(registered).plus(group.group(), group);
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     ClusterState withoutRegistered(String group, AuditEvent event) {
@@ -468,58 +388,22 @@ public record ClusterState(
     }
 
     private ClusterState dropRegistration(String name) {
-        SortedMap<String, RegisteredGroup> remaining = persistent(registered).minus(name);
-        return new ClusterState(
-                groups,
-                remaining,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                recentEvents,
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.registered = persistent(registered).minus(name);
+        return next.build();
     }
 
     ClusterState withChanges(ChangeHistory history) {
-        return new ClusterState(
-                groups,
-                registered,
-                history,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                recentEvents,
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.changes = history;
+        return next.build();
     }
 
     ClusterState withFleetPause(@Nullable Pause pause, AuditEvent event) {
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                pause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.fleetPause = pause;
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     /** A site's pause and evacuation state; {@link SiteState#DEFAULT} if it has neither. */
@@ -534,58 +418,25 @@ public record ClusterState(
         } else {
             changed.put(name, site);
         }
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                fleetPause,
-                changed,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.sites = changed;
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     ClusterState withEvent(AuditEvent event) {
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                dnsIndex,
-                eventsWith(event),
-                enrollments,
-                transitions);
+        Builder next = new Builder(this);
+        next.recentEvents = eventsWith(event);
+        return next.build();
     }
 
     /** The roster is part of the embedded DNS server's zone, which lists the masters as name servers. */
     ClusterState withEnrollments(Enrollments changed, AuditEvent event) {
-        return new ClusterState(
-                groups,
-                registered,
-                changes,
-                fleetPause,
-                sites,
-                records,
-                reports,
-                endpoints,
-                removedEndpoints,
-                tombstones,
-                changed.roster().equals(enrollments.roster()) ? dnsIndex : nextDnsIndex(event),
-                eventsWith(event),
-                changed,
-                transitions);
+        Builder next = new Builder(this);
+        next.dnsIndex = changed.roster().equals(enrollments.roster()) ? dnsIndex : nextDnsIndex(event);
+        next.recentEvents = eventsWith(event);
+        next.enrollments = changed;
+        return next.build();
     }
 
     private List<AuditEvent> eventsWith(AuditEvent event) {
@@ -609,5 +460,61 @@ public record ClusterState(
                 || !Objects.equals(changes.freeze(), before.changes.freeze())
                 || !sites.keySet().equals(before.sites.keySet())
                 || sites.keySet().stream().anyMatch(name -> !site(name).hasSameOverridesAs(before.site(name)));
+    }
+
+    /** A mutable copy of the state's fields, so that an update sets only the fields that it changes. */
+    private static final class Builder {
+        SortedMap<String, Group> groups;
+        SortedMap<String, RegisteredGroup> registered;
+        ChangeHistory changes;
+
+        @Nullable
+        Pause fleetPause;
+
+        SortedMap<String, SiteState> sites;
+        SortedMap<String, StaticRecords> records;
+        ReportState reports;
+        SortedMap<String, EndpointGroup> endpoints;
+        SortedMap<String, Long> removedEndpoints;
+        SortedMap<String, GroupTombstone> tombstones;
+        long dnsIndex;
+        List<AuditEvent> recentEvents;
+        Enrollments enrollments;
+        SortedMap<String, Transition> transitions;
+
+        Builder(ClusterState original) {
+            this.groups = original.groups;
+            this.registered = original.registered;
+            this.changes = original.changes;
+            this.fleetPause = original.fleetPause;
+            this.sites = original.sites;
+            this.records = original.records;
+            this.reports = original.reports;
+            this.endpoints = original.endpoints;
+            this.removedEndpoints = original.removedEndpoints;
+            this.tombstones = original.tombstones;
+            this.dnsIndex = original.dnsIndex;
+            this.recentEvents = original.recentEvents;
+            this.enrollments = original.enrollments;
+            this.transitions = original.transitions;
+        }
+
+        ClusterState build() {
+            return new ClusterState(
+                    groups,
+                    registered,
+                    changes,
+                    fleetPause,
+                    sites,
+                    records,
+                    reports,
+                    endpoints,
+                    removedEndpoints,
+                    tombstones,
+                    dnsIndex,
+                    recentEvents,
+                    enrollments,
+                    transitions);
+        }
     }
 }
