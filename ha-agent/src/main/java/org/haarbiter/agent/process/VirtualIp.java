@@ -5,6 +5,7 @@ import com.sun.jna.Memory;
 import io.netty.util.NetUtil;
 import java.io.IOException;
 import java.math.BigInteger;
+import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.InterfaceAddress;
 import java.net.NetworkInterface;
@@ -87,7 +88,7 @@ public final class VirtualIp {
                     throw new IOException(
                             "the virtual IP " + text + " is already a regular address of this host (" + subnet + ")");
                 }
-                if (address.equals(own.getBroadcast())) {
+                if (address.equals(own.getBroadcast()) || isSubnetBroadcast(address, own.getAddress(), hostBits)) {
                     throw new IOException("the virtual IP " + text + " is the broadcast address of " + subnet);
                 }
                 if (mac != null && mac.length == MAC_BYTES) {
@@ -109,6 +110,14 @@ public final class VirtualIp {
     private static boolean stillExists(NetworkInterface device) throws SocketException {
         NetworkInterface current = NetworkInterface.getByName(device.getName());
         return current != null && current.getIndex() == device.getIndex();
+    }
+
+    /** Linux treats an IPv4 subnet's last address as a broadcast address even if the interface has none set, except in a /31. */
+    static boolean isSubnetBroadcast(InetAddress address, InetAddress own, int hostBits) {
+        return address instanceof Inet4Address
+                && hostBits > 1
+                && inSameSubnet(address, own, hostBits)
+                && new BigInteger(1, address.getAddress()).add(BigInteger.ONE).getLowestSetBit() >= hostBits;
     }
 
     private static boolean inSameSubnet(InetAddress first, InetAddress second, int hostBits) {
