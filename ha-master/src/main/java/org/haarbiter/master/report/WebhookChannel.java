@@ -3,9 +3,13 @@ package org.haarbiter.master.report;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.ConnectException;
+import java.net.UnknownHostException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.channels.ClosedChannelException;
+import java.nio.channels.UnresolvedAddressException;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.haarbiter.common.settings.OwnerOnlyFile;
@@ -43,12 +47,28 @@ record WebhookChannel(ReportSettings.Webhook settings) implements ReportChannel 
             request.header("Authorization", "Bearer " + readToken(token));
         }
         // The timeout ends with the headers, so the body is not read.
-        HttpResponse<InputStream> response =
-                client.build().send(request.build(), HttpResponse.BodyHandlers.ofInputStream());
+        HttpResponse<InputStream> response;
+        try {
+            response = client.build().send(request.build(), HttpResponse.BodyHandlers.ofInputStream());
+        } catch (ConnectException e) {
+            throw withMessage(e);
+        }
         response.body().close();
         if (response.statusCode() / 100 != 2) {
             throw new IOException("HTTP status " + response.statusCode());
         }
+    }
+
+    /** The JDK's client reports these failures as a chain of exceptions without messages, which is of no use to an operator. */
+    private static IOException withMessage(ConnectException failure) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof UnresolvedAddressException) {
+                return new UnknownHostException("the host name does not resolve");
+            } else if (cause instanceof ClosedChannelException) {
+                return new ConnectException("the connection was refused, or the host is unreachable");
+            }
+        }
+        return failure;
     }
 
     /** Reads a bearer token; throws {@link SettingsException} if the file is unusable. */

@@ -24,6 +24,24 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class WebhookChannelTest {
+            private final ReportChannel.Delivery delivery = new ReportChannel.Delivery(
+                    "id",
+                    "report",
+                    0,
+                    new ReportView(
+                            "c", "m1", 0, 1, false, 99.99, List.of(), List.of(), List.of(), List.of(), List.of(),
+                            List.of()));
+
+    @Test
+    void explainsWhyItCannotConnect() {
+        assertThatThrownBy(() -> sendTo("http://127.0.0.1:1/")).hasMessageContaining("refused");
+        assertThatThrownBy(() -> sendTo("http://reports.invalid/")).hasMessage("the host name does not resolve");
+    }
+
+    private void sendTo(String url) throws Exception {
+        new WebhookChannel(new ReportSettings.Webhook(URI.create(url), null, null)).send(delivery);
+    }
+
     @Test
     void sendsTheTokenOnlyToATrustedServer(@TempDir Path directory) throws Exception {
         TlsSettings tls = new TestCa(directory, "hooks").issue("server", "EC", "ip:127.0.0.1");
@@ -45,13 +63,6 @@ class WebhookChannelTest {
         server.start();
         try {
             URI url = URI.create("https://127.0.0.1:" + server.getAddress().getPort() + "/");
-            ReportChannel.Delivery delivery = new ReportChannel.Delivery(
-                    "id",
-                    "report",
-                    0,
-                    new ReportView(
-                            "c", "m1", 0, 1, false, 99.99, List.of(), List.of(), List.of(), List.of(), List.of(),
-                            List.of()));
 
             assertThatThrownBy(() -> new WebhookChannel(new ReportSettings.Webhook(url, token, null)).send(delivery))
                     .isInstanceOf(SSLException.class);
