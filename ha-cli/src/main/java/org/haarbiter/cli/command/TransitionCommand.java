@@ -158,14 +158,19 @@ abstract class TransitionCommand extends ArbiterCommand {
     private void execute(AdminClient client, Deque<String> queued, String auditReason) throws CliException {
         List<Progress> running = new ArrayList<>();
         List<String> failures = new ArrayList<>();
+        boolean anyStarted = false;
         while (!running.isEmpty() || (failures.isEmpty() && !queued.isEmpty())) {
             while (failures.isEmpty() && !queued.isEmpty() && running.size() < concurrency) {
                 String group = queued.remove();
                 String rejection = start(client, group, auditReason);
                 if (rejection == null) {
                     running.add(new Progress(group));
-                } else {
+                    anyStarted = true;
+                } else if (anyStarted) {
                     failures.add(group + " was rejected: " + rejection);
+                } else {
+                    throw new CliException(
+                            ExitCode.REJECTED, "rejected, and nothing was changed: " + group + ": " + rejection);
                 }
             }
             for (Progress progress : List.copyOf(running)) {

@@ -60,6 +60,9 @@ class AdoptReleaseIT {
         assertThat(hactl(ExitCode.USAGE, "adopt", "--all", "--concurrency", "0"))
                 .contains("1 to 100");
         hactl(ExitCode.NOT_FOUND, "adopt", "orders", "other", "--yes");
+        hactl(0, "freeze", "--reason", "the sale");
+        assertThat(hactl(ExitCode.REJECTED, "adopt", "orders", "--yes")).contains("nothing was changed", "frozen");
+        hactl(0, "unfreeze", "--reason", "the sale is over");
         assertThat(arbiter.server("b").preparer().applied()).isEmpty();
 
         assertThat(hactl(0, "adopt", "--all", "--yes", "--no-switchover"))
