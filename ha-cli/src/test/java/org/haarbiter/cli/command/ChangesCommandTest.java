@@ -3,6 +3,7 @@ package org.haarbiter.cli.command;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import org.haarbiter.cli.ExitCode;
@@ -60,6 +61,18 @@ class ChangesCommandTest {
         assertThat(hactl(0, "undo", "1", "--yes", REASON)).contains("Plan to undo change 1", "undo of change 1: ");
         assertThat(hactl(0, "changes")).startsWith("4  TIME  undo 1 orders by alice@desk: a test");
         assertThat(hactl(ExitCode.REJECTED, "undo", "1", "--yes", REASON)).contains("already undone by change 4");
+    }
+
+    @Test
+    void namesTheValuesOfAnEndpointGroupAsItsFileDoes() throws IOException {
+        Path file = Files.writeString(directory.resolve("web.yaml"), """
+                check: {kind: tls, port: 443, host: shop.example, certificate: trusted}
+                endpoints: {a: {address: 127.0.0.1}}
+                """);
+        hactl(0, "endpoint", "set", "web", "--file", file.toString(), REASON);
+        assertThat(hactl(0, "changes", "web"))
+                .contains("check.port: (none) -> 443", "check.certificate: (none) -> trusted")
+                .doesNotContain("verify-certificate", "expected-status");
     }
 
     @Test

@@ -122,6 +122,11 @@ public final class ChangeViewBuilder {
             values.put("ttl-seconds", Integer.toString(set.records().ttlSeconds()));
         } else if (setting instanceof Setting.Endpoints endpoints && endpoints.group() != null) {
             flatten("", MAPPER.valueToTree(CommandArguments.toSpec(endpoints.group())), values);
+            // The file says "certificate: trusted", and has no value for "any status".
+            if ("true".equals(values.remove("check.verify-certificate"))) {
+                values.put("check.certificate", "trusted");
+            }
+            values.remove("check.expected-status", "0");
             endpoints.group().endpoints().forEach((name, endpoint) -> {
                 if (endpoint.state().override() != null) {
                     values.put(
