@@ -51,7 +51,7 @@ export function reports() {
     .flatMap(([kind, lines]) => lines.map(line => [kind, line.name, line.availability, line.observedMillis, line.downMillis, line.failures, line.switchovers, line.maxMillis]))];
   return html`<div class="title"><h1>${failures ? count(failures, 'failure') : 'No failures'} in ${period(days)} ${fromMillis && groups.length ? html`<small>measured since ${timestamp(fromMillis, 'day')} UTC</small>` : nothing}</h1>
       <p class="actions">${DAYS.map(item => html`<a class="choice" aria-current=${item === days ? 'true' : nothing} href="/console/reports?days=${item}">${period(item)}</a>`)} ${saveButton('CSV', 'availability.csv', () => csv(rows()))}</p></div>
-    ${groups.length ? html`<p class="summary">${groupsPhrase(groups.length - worst.length, groups.length)} had no write outage. ${groupsPhrase(groups.filter(group => group.targetMet).length, groups.length)} met the target of ${targetPercent} %.</p>` : nothing}
+    ${groups.length ? html`<p class="summary">${groupsPhrase(worst.length, groups.length)} had a write outage. ${groupsPhrase(groups.filter(group => group.targetMet).length, groups.length)} met the target of ${targetPercent} %.</p>` : nothing}
     ${sites.length > 1 ? availability('Sites', sites, name => name) : nothing}
     ${worst.length ? availability('Groups, worst first', worst.slice(0, MAX_ROWS), groupLink) : nothing}${omittedRows(worst.length, 'see the CSV')}
     ${outages.length ? html`<h2>Write outages</h2>${table('Outages', ['Start (UTC)', 'Group', ...OUTAGE_HEADERS, 'Switch', 'Actor', '~Reason'], outages.slice(0, MAX_ROWS).map(entry => [
