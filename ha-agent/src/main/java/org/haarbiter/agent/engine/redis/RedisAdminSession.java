@@ -27,14 +27,21 @@ public final class RedisAdminSession implements AutoCloseable {
     private static final int TIMEOUT_MILLIS = 10_000;
 
     private final HostPort address;
-    private final Connection connection;
     private final RedisConfigFile file;
+    private Connection connection;
+
+    /** The arguments of the successful AUTH, which may be none; null before the login. */
+    private @Nullable List<String> authArguments;
 
     /** Reads the server's configuration file, and connects at the first command. */
     public RedisAdminSession(HostPort address, Path configFile) throws IOException {
         this.address = address;
         this.file = new RedisConfigFile(configFile);
-        this.connection = new Connection(new DefaultJedisSocketFactory(
+        this.connection = newConnection(address);
+    }
+
+    private static Connection newConnection(HostPort address) {
+        return new Connection(new DefaultJedisSocketFactory(
                 new HostAndPort(address.host(), address.port()),
                 DefaultJedisClientConfig.builder().timeoutMillis(TIMEOUT_MILLIS).build()));
     }
@@ -45,12 +52,14 @@ public final class RedisAdminSession implements AutoCloseable {
      * @param admin null for the file's {@code requirepass}, or for no login without one
      */
     public String login(@Nullable Credentials admin) throws EngineException {
-        if (admin != null) {
-            call("AUTH", admin.user(), admin.password());
-        } else if (!file.requirePass().isEmpty()) {
-            call("AUTH", file.requirePass());
+        List<String> auth = admin != null
+                ? List.of(admin.user(), admin.password())
+                : file.requirePass().isEmpty() ? List.of() : List.of(file.requirePass());
+        if (!auth.isEmpty()) {
+            call("AUTH", auth.toArray(String[]::new));
         }
         ServerInfo.Instance instance = instance();
+        authArguments = auth;
         if (!ServerVersion.isAtLeast(instance.version(), 7, 0, 0)) {
             throw new EngineException("Redis " + instance.version() + " is not supported (must be 7.0 or newer).");
         }
@@ -104,10 +113,8 @@ public final class RedisAdminSession implements AutoCloseable {
     }
 
     private Object call(String command, String... arguments) throws EngineException {
-        byte[] name = file.renamedCommands().getOrDefault(command, command).getBytes(StandardCharsets.UTF_8);
         try {
-            connection.sendCommand(() -> name, arguments);
-            return connection.getOne();
+            return sendWithReconnect(command, arguments);
         } catch (JedisDataException e) {
             throw new EngineException(
                     Problem.withPeriod("Redis at " + address + " rejected " + command + ": " + e.getMessage())
@@ -119,6 +126,29 @@ public final class RedisAdminSession implements AutoCloseable {
                             + " If this is a TLS port, set up the agent manually (docs/how-to/prepare-redis.md).",
                     e);
         }
+    }
+
+    /** A Sentinel or an agent closes all client connections when it changes the server's role. Every command here is idempotent. */
+    private Object sendWithReconnect(String command, String... arguments) {
+        try {
+            return send(command, arguments);
+        } catch (JedisConnectionException e) {
+            if (authArguments == null) {
+                throw e;
+            }
+            connection.close();
+            connection = newConnection(address);
+            if (!authArguments.isEmpty()) {
+                send("AUTH", authArguments.toArray(String[]::new));
+            }
+            return send(command, arguments);
+        }
+    }
+
+    private Object send(String command, String... arguments) {
+        byte[] name = file.renamedCommands().getOrDefault(command, command).getBytes(StandardCharsets.UTF_8);
+        connection.sendCommand(() -> name, arguments);
+        return connection.getOne();
     }
 
     @Override

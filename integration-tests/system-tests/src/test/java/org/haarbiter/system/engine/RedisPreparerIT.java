@@ -21,6 +21,7 @@ import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.ServerCommands;
 import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.engine.ServerTimeouts;
+import org.haarbiter.agent.engine.redis.RedisAdminSession;
 import org.haarbiter.agent.engine.redis.RedisEngine;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.agent.engine.redis.SentinelAccess;
@@ -40,6 +41,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisException;
 
 /** Prepares and restores real Redis servers and Sentinels. {@code ProtectRunningRedisGroupIT} covers the commands. */
@@ -76,6 +78,20 @@ class RedisPreparerIT {
         server.changeSetting("replicaof 127.0.0.1 1", "");
         server.addSetting("include " + Files.createFile(included()));
         return server;
+    }
+
+    @Test
+    void adminSessionSurvivesTheDisconnectOfAFailover() throws Exception {
+        RedisServer server = startPrimary();
+        try (RedisAdminSession session =
+                        new RedisAdminSession(address(1), Files.createFile(workDir.resolve("empty.conf")));
+                Jedis root = server.connect(TestAccount.ROOT)) {
+            session.login(ROOT);
+            root.sendCommand(Protocol.Command.CLIENT, "KILL", "TYPE", "normal");
+
+            session.dropAccount(TestAccount.AGENT.user());
+            assertThat(root.aclUsers()).doesNotContain(TestAccount.AGENT.user());
+        }
     }
 
     private Path included() {
