@@ -48,6 +48,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import redis.clients.jedis.Jedis;
+import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
  * Masters and members have stable host names, and get other IP addresses when they restart, as in a Kubernetes StatefulSet. Each of three
@@ -278,10 +279,17 @@ class HostNamesIT {
         }
     }
 
-    private String redisInfo(String member) throws Exception {
-        try (Jedis root = ((RedisServer) server(REDIS, member)).connect(TestAccount.ROOT)) {
-            return root.info("replication");
-        }
+    /** Retries, because the agent disconnects all clients when it changes the server's role. */
+    private String redisInfo(String member) {
+        return Polling.await(member + " responds to INFO", TIMEOUT)
+                .ignoreException(JedisConnectionException.class)
+                .until(
+                        () -> {
+                            try (Jedis root = ((RedisServer) server(REDIS, member)).connect(TestAccount.ROOT)) {
+                                return root.info("replication");
+                            }
+                        },
+                        info -> true);
     }
 
     /** Waits until DNS and Sentinel have the current addresses and both replicas acknowledge, and checks that no write is lost. */
