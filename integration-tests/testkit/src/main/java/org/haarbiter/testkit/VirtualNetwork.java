@@ -85,9 +85,13 @@ public final class VirtualNetwork implements AutoCloseable {
 
         @Override
         public <T> T call(Callable<T> callable) throws Exception {
-            FutureTask<T> task = new FutureTask<>(callable);
+            FutureTask<T> task = new FutureTask<>(() -> {
+                enterNamespace();
+                return callable.call();
+            });
             // Use a new thread: the network namespace is per thread, and the caller's must not change.
-            Thread thread = threadFactory("call").newThread(task);
+            Thread thread = new Thread(task, name + "-call");
+            thread.setDaemon(true);
             thread.start();
             try {
                 return task.get();
