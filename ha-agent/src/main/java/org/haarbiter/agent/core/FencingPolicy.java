@@ -156,6 +156,8 @@ final class FencingPolicy {
         boolean starting = server.state() == ServerState.STARTING;
         boolean unfenced =
                 !starting && (state.fencedEpoch() != goal.epoch() || (acceptsCommands(server) && server.writable()));
+        // A Redis Cluster replica is not read-only once it is elected, so it is fenced in advance.
+        boolean fenceInAdvance = unfenced && capabilities.positionKind().electsPrimary();
         return switch (goal.role()) {
             case PRIMARY ->
                 writable && !lease.allows(goal.epoch(), nowNanos)
@@ -167,8 +169,8 @@ final class FencingPolicy {
                         ? new Step.Fence(goal.epoch(), goal.reason())
                         : null;
             case FENCED -> unfenced ? new Step.Fence(goal.epoch(), goal.reason()) : null;
-            case SEALED, REPLICA ->
-                writable && !starting
+            case SEALED, REPLICA, ELECT, ELECT_FORCED, TAKE_OVER ->
+                (writable && !starting) || fenceInAdvance
                         ? new Step.Fence(goal.epoch(), "it is not the primary of epoch " + goal.epoch())
                         : null;
             case KILLED ->
@@ -178,7 +180,7 @@ final class FencingPolicy {
             // Epoch 0, because the server is then fenced but not drained: commits may still be waiting, and a replica
             // may already have their writes.
             case DRAINED -> writable && expired ? new Step.Fence(0, "the lease expired during the drain") : null;
-            case OBSERVE, ELECT, ELECT_FORCED, TAKE_OVER -> null;
+            case OBSERVE -> null;
         };
     }
 
@@ -196,7 +198,7 @@ final class FencingPolicy {
             @Nullable Step runningStep,
             long promotedNanos,
             long nowNanos) {
-        if (capabilities.positionKind().electsPrimary()) {
+        if (!capabilities.positionKind().usesLeases()) {
             return null;
         }
 

@@ -266,11 +266,12 @@ final class Reconciler {
     /** See {@link AgentCore#nextStep}. */
     @Nullable
     Step nextStep(Observation server, long fullResponseNanos, @Nullable Goal goal, long nowNanos) {
-        if (capabilities.positionKind().electsPrimary()) {
+        if (!capabilities.positionKind().usesLeases()) {
+            // A fence would stop a primary that was elected while the masters were unreachable.
             return nextShardStep(server, goal, nowNanos);
         }
 
-        if (goal != null) {
+        if (goal != null && !capabilities.positionKind().electsPrimary()) {
             eviction.update(server, goal, nowNanos);
         }
         Step fence = fencingPolicy.dueFence(server, goal, state, runningStep, nowNanos);
@@ -283,6 +284,9 @@ final class Reconciler {
             }
             fencing = true;
             return fence;
+        }
+        if (capabilities.positionKind().electsPrimary()) {
+            return nextShardStep(server, goal, nowNanos);
         }
         if (goal == null
                 || !isIdle()
@@ -304,10 +308,7 @@ final class Reconciler {
         return step;
     }
 
-    /**
-     * The next step for a server whose cluster elects the primary. It is never fenced or repointed: that would stop a primary that was
-     * elected while the masters were unreachable.
-     */
+    /** The next step, other than a fence, for a server whose cluster elects the primary and repoints the replicas. */
     private @Nullable Step nextShardStep(Observation server, @Nullable Goal goal, long nowNanos) {
         if (goal == null
                 || !heartbeats.isGoalForCurrentProcess()
@@ -327,10 +328,21 @@ final class Reconciler {
                 server.source() != null && lease.allows(goal.epoch(), nowNanos)
                         ? new Step.Elect(goal.epoch(), goal.role(), Objects.requireNonNull(goal.source()))
                         : null;
-            case OBSERVE, PRIMARY, REPLICA, FENCED, DRAINED, REBUILT -> null;
+            case PRIMARY ->
+                capabilities.positionKind().usesLeases()
+                                && server.source() == null
+                                && state.writableEpoch() != goal.epoch()
+                                && lease.allows(goal.epoch(), nowNanos)
+                        ? new Step.Promote(goal.epoch(), new PromoteRequest(goal.epoch(), "", 0))
+                        : null;
+            case OBSERVE, REPLICA, FENCED, DRAINED, REBUILT -> null;
         };
-        runningStep = step == null || isBackingOff(step, nowNanos) ? null : step;
-        return runningStep;
+        if (step == null || isBackingOff(step, nowNanos)) {
+            return null;
+        }
+        state = state.beforeStep(step);
+        runningStep = step;
+        return step;
     }
 
     /** See {@link AgentCore#fenceBeforeStop}. */

@@ -138,7 +138,7 @@ final class StopHook {
      * @return true if the server is known not to accept writes, or needs no fence
      */
     static boolean fence(Engine engine, Duration probeTimeout, Duration fenceTimeout, Duration timeout) {
-        if (engine.capabilities().positionKind().electsPrimary()) {
+        if (!engine.capabilities().positionKind().usesLeases()) {
             LOG.info("leaving the server unchanged: its own cluster elects the primary");
             return true;
         }

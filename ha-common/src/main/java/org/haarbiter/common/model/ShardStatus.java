@@ -8,5 +8,14 @@ package org.haarbiter.common.model;
  * @param configEpoch the node's configuration epoch. If two nodes claim the same slots, the higher epoch wins
  * @param servesSlots true if the node considers itself a primary, and has slots
  * @param migrating true if the node is importing or migrating a slot
+ * @param currentEpoch the highest epoch that the node knows. Its election would use the next one
+ * @param automaticFailover true if some node of any shard may start an election that no agent has requested
  */
-public record ShardStatus(String cluster, int primaries, long configEpoch, boolean servesSlots, boolean migrating) {}
+public record ShardStatus(
+        String cluster,
+        int primaries,
+        long configEpoch,
+        boolean servesSlots,
+        boolean migrating,
+        long currentEpoch,
+        boolean automaticFailover) {}

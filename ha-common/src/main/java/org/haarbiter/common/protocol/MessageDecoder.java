@@ -255,7 +255,9 @@ public final class MessageDecoder {
                 (int) nonNegative("report.shard.primaries", message.getPrimaries()),
                 nonNegative("report.shard.config_epoch", message.getConfigEpoch()),
                 message.getServesSlots(),
-                message.getMigrating());
+                message.getMigrating(),
+                nonNegative("report.shard.current_epoch", message.getCurrentEpoch()),
+                message.getAutomaticFailover());
     }
 
     private static Severity severity(SeverityMessage message) {
@@ -517,11 +519,12 @@ public final class MessageDecoder {
             case POSITION_REPLICATION_OFFSET -> PositionKind.REPLICATION_OFFSET;
             case POSITION_STREAM_OFFSETS -> PositionKind.STREAM_OFFSETS;
             case POSITION_SHARD_OFFSET -> PositionKind.SHARD_OFFSET;
+            case POSITION_LEASED_SHARD_OFFSET -> PositionKind.LEASED_SHARD_OFFSET;
             case POSITION_UNSPECIFIED, UNRECOGNIZED ->
                 throw new WireException(
                         "report.position_kind",
                         number,
-                        "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets) or 65 (Redis Cluster offsets)");
+                        "1 (MySQL GTIDs), 2 (MariaDB GTIDs), 3 (Redis replication offsets), 4 (stream offsets), 65 or 66 (Redis Cluster offsets)");
         };
     }
 

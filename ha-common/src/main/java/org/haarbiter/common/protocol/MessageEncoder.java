@@ -253,7 +253,9 @@ public final class MessageEncoder {
                     .setPrimaries(shard.primaries())
                     .setConfigEpoch(shard.configEpoch())
                     .setServesSlots(shard.servesSlots())
-                    .setMigrating(shard.migrating()));
+                    .setMigrating(shard.migrating())
+                    .setCurrentEpoch(shard.currentEpoch())
+                    .setAutomaticFailover(shard.automaticFailover()));
         }
         ClusterNode node = report.node();
         if (node != null) {
@@ -465,6 +467,7 @@ public final class MessageEncoder {
             case REPLICATION_OFFSET -> PositionKindMessage.POSITION_REPLICATION_OFFSET;
             case STREAM_OFFSETS -> PositionKindMessage.POSITION_STREAM_OFFSETS;
             case SHARD_OFFSET -> PositionKindMessage.POSITION_SHARD_OFFSET;
+            case LEASED_SHARD_OFFSET -> PositionKindMessage.POSITION_LEASED_SHARD_OFFSET;
         };
     }
 

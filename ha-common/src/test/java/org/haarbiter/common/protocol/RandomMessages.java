@@ -77,6 +77,8 @@ public final class RandomMessages {
                                         random.nextInt(100),
                                         random.nextInt(100),
                                         random.nextBoolean(),
+                                        random.nextBoolean(),
+                                        random.nextInt(100),
                                         random.nextBoolean())
                                 : null),
                 new ReplicationStatus(
@@ -213,7 +215,7 @@ public final class RandomMessages {
                 switch (kind) {
                     case MYSQL_GTID -> "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-" + last;
                     case MARIADB_GTID -> "0-1-" + last + ",5-2-" + last;
-                    case REPLICATION_OFFSET, SHARD_OFFSET -> "b7e2:" + 2 * last + ",a5f0:" + last;
+                    case REPLICATION_OFFSET, SHARD_OFFSET, LEASED_SHARD_OFFSET -> "b7e2:" + 2 * last + ",a5f0:" + last;
                     case STREAM_OFFSETS -> "orders-0:" + last + ",orders-1:" + 2 * last;
                 };
         };

@@ -225,7 +225,7 @@ final class GroupProblemFinder {
                             group.primary()
                                     + " is not known to be writable, and the pause blocks automatic failover."));
         }
-        if (group.positionKind().electsPrimary()
+        if (!group.positionKind().usesLeases()
                 && blocking == null
                 && !observed.isPrimaryWritable()
                 && !observed.isPrimarySeenByReplica()

@@ -51,7 +51,7 @@ final class GuaranteeDescriber {
             guarantees.add(replicaFailure(group));
             guarantees.add(doubleFailure(group, readiness, primaryFailure));
         }
-        if (group.positionKind().electsPrimary()) {
+        if (!group.positionKind().usesLeases()) {
             guarantees.addAll(shardGuarantees(group));
             return guarantees;
         }
@@ -277,7 +277,7 @@ final class GuaranteeDescriber {
      * does not help then, because the agent enforces it.
      */
     String agentLossProtection(Group adoptedGroup) {
-        if (adoptedGroup.positionKind().electsPrimary()) {
+        if (!adoptedGroup.positionKind().usesLeases()) {
             return "not needed: without its agent, only Redis Cluster replaces " + adoptedGroup.primary();
         }
 

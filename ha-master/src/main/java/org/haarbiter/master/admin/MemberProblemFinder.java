@@ -214,7 +214,7 @@ final class MemberProblemFinder {
                 Problem.warning(
                         ProblemCode.SERVER_DOWN,
                         "The server has exited" + detail,
-                        report.positionKind().electsPrimary()
+                        !report.positionKind().usesLeases()
                                 ? "Check its error log and restart it."
                                 : "Check its error log and restart it. It starts read-only and rejoins automatically.");
         };

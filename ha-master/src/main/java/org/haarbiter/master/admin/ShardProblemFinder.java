@@ -107,6 +107,6 @@ final class ShardProblemFinder {
         return place + " has " + groups.size() + " of the Redis Cluster's " + shard.primaries() + " primaries ("
                 + groups.stream().limit(MAX_NAMED_GROUPS).collect(Collectors.joining(", "))
                 + (groups.size() > MAX_NAMED_GROUPS ? ", ..." : "")
-                + "). If it fails, the others are no majority, and no replica can be elected.";
+                + "). If it fails, the others are no majority, and only a takeover can replace them.";
     }
 }

@@ -53,7 +53,7 @@ class AvailabilityReportTest {
                         "mysql",
                         PositionKind.MYSQL_GTID,
                         Policy.LOSSLESS,
-                        new MemberEntries.GroupAdopted.InitialPrimary("db-1", "i", 1, ""),
+                        new MemberEntries.GroupAdopted.InitialPrimary("db-1", "i", 1, "", 0),
                         false,
                         new TreeMap<>(Map.of("db-1", member("db-1", "north"), "db-2", member("db-2", "south"))),
                         0,

@@ -69,7 +69,7 @@ class ZoneBuilderTest {
                 "mysql",
                 PositionKind.MYSQL_GTID,
                 Policy.LOSSLESS,
-                new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1", 1, GTID_SET),
+                new MemberEntries.GroupAdopted.InitialPrimary("a", "boot/1", 1, GTID_SET, 0),
                 false,
                 members,
                 0,
@@ -131,7 +131,7 @@ class ZoneBuilderTest {
         assertThat(resolve(sealing, "orders-rw")).containsExactly("10.0.0.1");
         assertThat(resolve(sealing, "_ha-epoch.orders")).containsExactly("1");
         ZoneContents chosen = commit(new SwitchEntries.CandidateSelected(
-                "orders", 2, "b", "boot/2", "", "", new TreeSet<>(List.of("b", "c")), "proof", new TreeMap<>(), 4));
+                "orders", 2, "b", "boot/2", "", 0, "", new TreeSet<>(List.of("b", "c")), "proof", new TreeMap<>(), 4));
         assertThat(resolve(chosen, "orders-rw")).containsExactly("10.0.0.2");
         assertThat(resolve(chosen, "_ha-epoch.orders")).containsExactly("2");
         assertThat(chosen.serial()).isEqualTo(index);

@@ -73,7 +73,7 @@ class HookRunnerTest {
                     "mysql",
                     kind,
                     Policy.LOSSLESS,
-                    new MemberEntries.GroupAdopted.InitialPrimary("a", "1", 1, ""),
+                    new MemberEntries.GroupAdopted.InitialPrimary("a", "1", 1, "", 0),
                     false,
                     members,
                     0,
@@ -108,7 +108,7 @@ class HookRunnerTest {
         synchronized void completeSwitch(String name) {
             long epoch = group(name).epoch();
             apply(new SwitchEntries.CandidateSelected(
-                    name, epoch, "b", "2", "", "", new TreeSet<>(), "proof", new TreeMap<>(), 1));
+                    name, epoch, "b", "2", "", 0, "", new TreeSet<>(), "proof", new TreeMap<>(), 1));
             apply(new SwitchEntries.SwitchCompleted(name, epoch, new TreeMap<>(), 1));
             apply(new DnsEntries.DnsPublished(name, epoch, new TreeMap<>(), 1));
         }

@@ -24,13 +24,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class WebhookChannelTest {
-            private final ReportChannel.Delivery delivery = new ReportChannel.Delivery(
-                    "id",
-                    "report",
-                    0,
-                    new ReportView(
-                            "c", "m1", 0, 1, false, 99.99, List.of(), List.of(), List.of(), List.of(), List.of(),
-                            List.of()));
+    private final ReportChannel.Delivery delivery = new ReportChannel.Delivery(
+            "id",
+            "report",
+            0,
+            new ReportView(
+                    "c", "m1", 0, 1, false, 99.99, List.of(), List.of(), List.of(), List.of(), List.of(), List.of()));
 
     @Test
     void explainsWhyItCannotConnect() {

@@ -101,7 +101,11 @@ final class ScenarioAgent {
     private String errantTransactions = "";
     private String purged = "";
     private long electedTerm;
-    private long configEpoch;
+    long configEpoch;
+
+    /** The highest epoch of the Redis Cluster that the node knows, if that is above its own. */
+    long currentEpoch;
+
     private boolean migrating;
     private int primaries = 3;
     private List<String> nodes = List.of();
@@ -161,6 +165,13 @@ final class ScenarioAgent {
         agent.receiving = source != null;
         agent.writable = source == null;
         return agent;
+    }
+
+    /** Makes a Redis Cluster node one with leases, whose shard has this configuration epoch. */
+    void useLeases(long shardEpoch, long clusterEpoch) {
+        kind = PositionKind.LEASED_SHARD_OFFSET;
+        configEpoch = shardEpoch;
+        currentEpoch = clusterEpoch;
     }
 
     static HostPort address(String member) {
@@ -243,10 +254,12 @@ final class ScenarioAgent {
                     case "mariadb" -> PositionKind.MARIADB_GTID;
                     case "redis" -> PositionKind.REPLICATION_OFFSET;
                     case "redis-cluster" -> PositionKind.SHARD_OFFSET;
+                    case "redis-cluster-leases" -> PositionKind.LEASED_SHARD_OFFSET;
                     case "elasticsearch" -> PositionKind.STREAM_OFFSETS;
                     default ->
-                        throw line.error("engine is '" + value
-                                + "' (must be mysql, mariadb, redis, redis-cluster or elasticsearch)");
+                        throw line.error(
+                                "engine is '" + value
+                                        + "' (must be mysql, mariadb, redis, redis-cluster, redis-cluster-leases or elasticsearch)");
                 };
             case "address" -> host = value;
             case "writable" -> writable = line.yesOrNo(value, setting);
@@ -390,8 +403,8 @@ final class ScenarioAgent {
                 receiving = false;
             }
             case ELECT, ELECT_FORCED, TAKE_OVER -> {
-                configEpoch = goal.epoch();
-                writable = true;
+                configEpoch = Math.max(goal.epoch(), currentEpoch + 1);
+                writable = !kind.usesLeases();
                 source = null;
                 receiving = false;
             }
@@ -441,7 +454,7 @@ final class ScenarioAgent {
                                             case MYSQL_GTID -> "mysql";
                                             case MARIADB_GTID -> "mariadb";
                                             case REPLICATION_OFFSET -> "redis";
-                                            case SHARD_OFFSET -> "redis-cluster";
+                                            case SHARD_OFFSET, LEASED_SHARD_OFFSET -> "redis-cluster";
                                             case STREAM_OFFSETS -> "elasticsearch";
                                         },
                                         kind,
@@ -455,7 +468,13 @@ final class ScenarioAgent {
                                         writable,
                                         kind.electsPrimary()
                                                 ? new ShardStatus(
-                                                        "cache", primaries, configEpoch, source == null, migrating)
+                                                        "cache",
+                                                        primaries,
+                                                        configEpoch,
+                                                        source == null,
+                                                        migrating,
+                                                        Math.max(configEpoch, currentEpoch),
+                                                        kind == PositionKind.SHARD_OFFSET)
                                                 : null),
                                 new ReplicationStatus(
                                         source,

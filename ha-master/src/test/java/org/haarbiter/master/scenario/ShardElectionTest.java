@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
+import org.haarbiter.master.core.rules.Rule;
 import org.haarbiter.master.core.rules.ShardRules;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.SwitchEntries;
@@ -15,11 +16,78 @@ class ShardElectionTest extends TenGroupFixture {
     private static final List<String> SHARDS = List.of("s1", "s2");
 
     private void startShards(int primaries) {
+        addShards(primaries);
+        advance(15_000);
+    }
+
+    /** The shards have the configuration epochs 1 and 2. */
+    private void startShardsWithLeases(int primaries) {
+        addShards(primaries);
+        for (int i = 0; i < SHARDS.size(); i++) {
+            agent(new MemberName(SHARDS.get(i), "a")).useLeases(i + 1, 2);
+            agent(new MemberName(SHARDS.get(i), "b")).useLeases(i + 1, 2);
+        }
+        advance(15_000);
+    }
+
+    private String electionVerdict(String shard) {
+        return Rule.SHARD_ELECTION
+                .check(arbiter.snapshot(shard, nanos(), nowMillis))
+                .message();
+    }
+
+    private void addShards(int primaries) {
         for (String shard : SHARDS) {
             agents.put(new MemberName(shard, "a"), ScenarioAgent.ofShard(shard, "a", null, primaries));
             agents.put(new MemberName(shard, "b"), ScenarioAgent.ofShard(shard, "b", "a", primaries));
         }
-        advance(15_000);
+    }
+
+    @Test
+    void takeoverNeedsLeasesInEveryShard() {
+        startShardsWithLeases(3);
+        SHARDS.forEach(shard -> agent(new MemberName(shard, "a")).killServer());
+        advance(3_000);
+        assertThat(electionVerdict("s1")).contains("only 2 of the 3 shards are known to be adopted with leases");
+    }
+
+    @Test
+    void candidateMustKnowTheNewestEpoch() {
+        startShardsWithLeases(3);
+        agent(new MemberName("s2", "a")).configEpoch = 7;
+        agent(new MemberName("s1", "a")).killServer();
+        advance(3_000);
+        assertThat(electionVerdict("s1")).contains("b knows only epoch 2 of its Redis Cluster, which has reached 7");
+
+        agent(new MemberName("s1", "b")).currentEpoch = 7;
+        advance(3_000);
+        assertThat(Objects.requireNonNull(state.group("s1")).primary()).isEqualTo("b");
+    }
+
+    @Test
+    void noElectionStartsWhileTwoShardsHaveTheSameEpoch() {
+        startShardsWithLeases(3);
+        agent(new MemberName("s1", "a")).configEpoch = 2;
+        agent(new MemberName("s1", "a")).killServer();
+        advance(3_000);
+        assertThat(electionVerdict("s1")).contains("both have the configuration epoch 2");
+    }
+
+    @Test
+    void lostCandidateBlocksTheElectionsOfOtherShards() {
+        startShardsWithLeases(5);
+        agent(new MemberName("s2", "a")).killServer();
+        for (int pass = 0;
+                pass < 50 && !(Objects.requireNonNull(state.group("s2")).phase() instanceof Phase.Electing);
+                pass++) {
+            advance(STEP_MILLIS);
+        }
+        reachable = member -> !member.equals(new MemberName("s2", "b"));
+        advance(6_000);
+
+        agent(new MemberName("s1", "a")).killServer();
+        advance(3_000);
+        assertThat(electionVerdict("s1")).contains("the outcome of the election of b in group 's2' is unknown");
     }
 
     @Test

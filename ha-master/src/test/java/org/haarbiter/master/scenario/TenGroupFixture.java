@@ -95,7 +95,7 @@ abstract class TenGroupFixture {
                 engine,
                 positionKind,
                 Policy.LOSSLESS,
-                new MemberEntries.GroupAdopted.InitialPrimary("a", instance, 1, ""),
+                new MemberEntries.GroupAdopted.InitialPrimary("a", instance, 1, "", 0),
                 false,
                 members,
                 0,

@@ -13,10 +13,15 @@ final class ClusterNodes {
 
     private ClusterNodes() {}
 
-    /** The status of the node that has responded; null if the response does not list it. */
-    static @Nullable ShardStatus parse(String text) {
+    /**
+     * The status of the node that has responded; null if the response does not list it.
+     *
+     * @param currentEpoch {@code cluster_current_epoch} of {@code CLUSTER INFO}
+     */
+    static @Nullable ShardStatus parse(String text, long currentEpoch) {
         TreeSet<String> ids = new TreeSet<>();
         int primaries = 0;
+        boolean automaticFailover = false;
         List<String> own = null;
         for (String line : text.lines().toList()) {
             List<String> fields = List.of(line.strip().split(" ", -1));
@@ -26,6 +31,7 @@ final class ClusterNodes {
             }
             ids.add(fields.get(0));
             primaries += servesSlots(fields) ? 1 : 0;
+            automaticFailover |= (servesSlots(fields) || hasFlag(fields, "slave")) && !hasFlag(fields, "nofailover");
             own = hasFlag(fields, "myself") ? fields : own;
         }
         return own == null
@@ -35,7 +41,9 @@ final class ClusterNodes {
                         primaries,
                         Long.parseLong(own.get(CONFIG_EPOCH)),
                         servesSlots(own),
-                        own.stream().skip(FIRST_SLOT).anyMatch(ClusterNodes::isMigration));
+                        own.stream().skip(FIRST_SLOT).anyMatch(ClusterNodes::isMigration),
+                        currentEpoch,
+                        automaticFailover);
     }
 
     private static boolean hasFlag(List<String> fields, String flag) {

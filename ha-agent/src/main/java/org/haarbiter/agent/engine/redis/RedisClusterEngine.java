@@ -14,6 +14,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.probe.WritabilityTracker;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
@@ -22,24 +23,30 @@ import org.haarbiter.common.model.position.PositionKind;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The engine for a node of Redis Cluster 7.0 or newer. A group is one shard. Redis Cluster decides which node is the primary, so the only
- * command that changes the server is {@code CLUSTER FAILOVER}. The agent's core issues no step that would fence, repoint or rebuild it.
+ * The engine for a node of Redis Cluster 7.0 or newer. A group is one shard. Redis Cluster decides which node is the primary, so the agent's
+ * core issues no step that would repoint or rebuild it. Without leases it is not fenced either, and the only command that changes the server
+ * is {@code CLUSTER FAILOVER}.
  */
 public final class RedisClusterEngine implements Engine {
-    /** The masters' rules for a shard do not use the completeness of a member's history. */
-    private static final EngineCapabilities CAPABILITIES =
-            new EngineCapabilities("redis-cluster", PositionKind.SHARD_OFFSET, true);
-
     private static final long POLL_NANOS = 1_000_000;
 
     /** A seal gives up after this time, so that it does not delay a takeover. The core repeats it. */
     private static final long SEAL_NANOS = 100_000_000;
 
+    /** The timeout of one attempt to fence, including a login. */
+    private static final long FENCE_NANOS = 150_000_000;
+
     private final RedisSettings settings;
+    private final boolean leases;
+    private final EngineCapabilities capabilities;
     private final RedisConnections connections;
     private final ConnectionReset connectionReset;
     private final ExitHandler exitHandler;
     private final ReconnectingRedisConnection commandConnection;
+
+    /** Separate, because a fence may run during another command. */
+    private final ReconnectingRedisConnection fenceConnection;
+
     private final RedisClusterProbe probe;
 
     /** The group's epoch at the last {@code CLUSTER FAILOVER}. Confined to the command thread. */
@@ -48,21 +55,27 @@ public final class RedisClusterEngine implements Engine {
     /**
      * Starts monitoring; the server need not be running yet.
      *
+     * @param leases true if the node accepts writes only under a lease
      * @throws org.haarbiter.common.settings.SettingsException if the TLS files cannot be used
      */
-    public RedisClusterEngine(RedisSettings settings) {
+    public RedisClusterEngine(RedisSettings settings, boolean leases) {
         this.settings = settings;
+        this.leases = leases;
+        // The masters' rules for a shard do not use the completeness of a member's history.
+        this.capabilities = new EngineCapabilities(
+                "redis-cluster", leases ? PositionKind.LEASED_SHARD_OFFSET : PositionKind.SHARD_OFFSET, true);
         this.connections = new RedisConnections(settings);
         this.commandConnection = new ReconnectingRedisConnection(connections);
+        this.fenceConnection = new ReconnectingRedisConnection(connections);
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
                 new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
-        this.probe = new RedisClusterProbe(settings, connections, exitHandler);
+        this.probe = new RedisClusterProbe(settings, connections, exitHandler, leases ? new RedisClusterFence() : null);
     }
 
     @Override
     public EngineCapabilities capabilities() {
-        return CAPABILITIES;
+        return capabilities;
     }
 
     @Override
@@ -99,12 +112,12 @@ public final class RedisClusterEngine implements Engine {
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerInfo info = replication(deadline);
         // A second request would restart the election, and pause the primary's clients again.
-        if (!info.primary() && requestedEpoch != epoch) {
+        if (!info.primary() && (requestedEpoch != epoch || role == TargetRole.TAKE_OVER)) {
             if (!primary.equals(info.source())) {
                 throw new EngineException(
                         "no election: the server replicates from " + info.source() + ", not from " + primary);
             }
-            if (role == TargetRole.ELECT_FORCED && (info.link().up() || info.syncing())) {
+            if (!leases && role == TargetRole.ELECT_FORCED && (info.link().up() || info.syncing())) {
                 throw new EngineException("no forced election: the server is still connected to " + primary);
             }
             if (!leaseValid.getAsBoolean()) {
@@ -145,7 +158,26 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
-        throw unsupported("fence");
+        RedisProcess target = probe.monitor().requireKnown("fencing");
+        WritabilityTracker writability = probe.monitor().writability();
+        int generation = writability.generation();
+        String reason;
+        do {
+            if (target.process().pollExit() != null) {
+                return;
+            }
+            try {
+                fenceConnection.run(target, System.nanoTime() + FENCE_NANOS, RedisClusterFence.FENCE);
+                writability.markFenced(generation);
+                connections.changeLog().flush();
+                return;
+            } catch (RedisException e) {
+                reason = String.valueOf(e.getMessage());
+                LockSupport.parkNanos(5 * POLL_NANOS);
+            }
+        } while (gracePeriod.remainingNanos() > 0);
+        writability.throwIfFenced(reason);
+        exitHandler.kill(target.process(), reason);
     }
 
     @Override
@@ -155,7 +187,15 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
-        throw unsupported("promote");
+        probe.monitor().writability().beginEnablingWrites();
+        try {
+            if (!leaseValid.getAsBoolean()) {
+                throw new EngineException("writes stay disabled: the lease has expired");
+            }
+            run(System.nanoTime() + timeout.toNanos(), RedisClusterFence.UNFENCE);
+        } finally {
+            probe.monitor().writability().endEnablingWrites();
+        }
     }
 
     @Override
@@ -193,6 +233,7 @@ public final class RedisClusterEngine implements Engine {
     public void close() {
         exitHandler.close();
         commandConnection.close();
+        fenceConnection.close();
         probe.disconnect();
         connectionReset.close();
         connections.changeLog().flush();

@@ -5,6 +5,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.AckStatus;
@@ -26,15 +28,29 @@ final class RedisClusterProbe extends RedisServerProbe {
 
     private static final long MIN_ELECTION_INTERVAL_MILLIS = 4_000;
 
+    /** As Redis' default {@code cluster-replica-validity-factor}. With leases, no later election by Redis Cluster accepts older data. */
+    private static final int LEASED_VALIDITY_TIMEOUTS = 10;
+
+    private static final Pattern CURRENT_EPOCH = Pattern.compile("cluster_current_epoch:(\\d+)");
+
     private final RedisSettings settings;
+
+    /** Null without leases. */
+    private final @Nullable RedisClusterFence fence;
+
     private boolean wasReplica;
 
     /** When this process was last seen to change from a replica to a primary; null for never. */
     private @Nullable Long electedNanos;
 
-    RedisClusterProbe(RedisSettings settings, RedisConnections connections, ExitHandler exitHandler) {
+    RedisClusterProbe(
+            RedisSettings settings,
+            RedisConnections connections,
+            ExitHandler exitHandler,
+            @Nullable RedisClusterFence fence) {
         super(settings, connections, exitHandler, commands(settings.agent().user()));
         this.settings = settings;
+        this.fence = fence;
     }
 
     private static List<String[]> commands(String user) {
@@ -48,9 +64,12 @@ final class RedisClusterProbe extends RedisServerProbe {
                     "appendonly",
                     "cluster-node-timeout",
                     "cluster-allow-replica-migration",
-                    "cluster-replica-no-failover"
+                    "cluster-replica-no-failover",
+                    "min-replicas-to-write",
+                    "min-replicas-max-lag"
                 },
-                new String[] {"ACL", "DRYRUN", user, "CLUSTER", "FAILOVER"});
+                new String[] {"ACL", "DRYRUN", user, "CLUSTER", "FAILOVER"},
+                new String[] {"ACL", "DRYRUN", user, "CONFIG", "SET", "min-replicas-to-write", "0"});
     }
 
     @Override
@@ -95,8 +114,12 @@ final class RedisClusterProbe extends RedisServerProbe {
         }
         wasReplica = !info.primary();
 
-        boolean clusterUp = RedisConnection.text(responses.get(1)).contains("cluster_state:ok");
-        ShardStatus shard = ClusterNodes.parse(RedisConnection.text(responses.get(2)));
+        String clusterInfo = RedisConnection.text(responses.get(1));
+        boolean clusterUp = clusterInfo.contains("cluster_state:ok");
+        Matcher currentEpoch = CURRENT_EPOCH.matcher(clusterInfo);
+        ShardStatus shard = ClusterNodes.parse(
+                RedisConnection.text(responses.get(2)),
+                currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0);
         Map<String, String> config = new HashMap<>();
         List<?> pairs = (List<?>) responses.get(3);
         for (int i = 0; i + 1 < pairs.size(); i += 2) {
@@ -109,9 +132,27 @@ final class RedisClusterProbe extends RedisServerProbe {
                     "CLUSTER", "FAILOVER", "NOPERM", settings.agent().user()));
         }
 
+        List<Problem> problems = problems(server, clusterUp, config);
+        boolean writable = clusterUp && shard != null && shard.servesSlots();
+        if (fence != null) {
+            if (!RedisConnection.text(responses.get(5)).equals("OK")) {
+                blockers.add(AclRequirements.rejectionProblem(
+                        "CONFIG", "SET", "NOPERM", settings.agent().user()));
+            }
+            blockers.addAll(fence.blockers(info.instance().configFile(), config, now));
+            if (shard != null && shard.automaticFailover()) {
+                problems.add(Problem.warning(
+                        ProblemCode.REDIS_CLUSTER_UNSAFE_SETTING,
+                        "Some node of the cluster may still start its own election, so no takeover is automatic.",
+                        "Enable leases on every node that CLUSTER NODES lists without the flag 'nofailover'."));
+            }
+            // A primary that has lost its majority accepts writes again as soon as it regains it.
+            writable = info.primary() && !RedisClusterFence.isFenced(config);
+        }
+
         boolean linkUp = info.source() != null && info.link().up();
         return new Observation(
-                        status(info, server, clusterUp && shard != null && shard.servesSlots(), shard),
+                        status(info, server, writable, shard),
                         new ReplicationStatus(
                                 info.source(),
                                 linkUp || info.syncing(),
@@ -122,9 +163,11 @@ final class RedisClusterProbe extends RedisServerProbe {
                                 info.primary() ? -1 : lastContact().lastSeenMillis(now)),
                         AckStatus.UNKNOWN,
                         false,
-                        problems(server, clusterUp, config))
+                        problems)
                 .withPriority(
-                        "yes".equals(config.get("cluster-replica-no-failover")) ? 0 : Observation.DEFAULT_PRIORITY)
+                        fence == null && "yes".equals(config.get("cluster-replica-no-failover"))
+                                ? 0
+                                : Observation.DEFAULT_PRIORITY)
                 .withEligibility(Eligibility.UNKNOWN.withBlockers(blockers));
     }
 
@@ -184,10 +227,12 @@ final class RedisClusterProbe extends RedisServerProbe {
         // A forced election skips Redis Cluster's own check of the replica's data.
         long nodeTimeoutMillis = Long.parseLong(config.getOrDefault("cluster-node-timeout", "0"));
         long downSeconds = info.link().downSeconds();
-        if (!info.link().up() && (info.syncing() || downSeconds < 0 || (downSeconds - 1) * 1000 > nodeTimeoutMillis)) {
+        long maxDownMillis = fence == null ? nodeTimeoutMillis : LEASED_VALIDITY_TIMEOUTS * nodeTimeoutMillis;
+        if (!info.link().up() && (info.syncing() || downSeconds < 0 || (downSeconds - 1) * 1000 > maxDownMillis)) {
             blockers.add(Problem.warning(
                     ProblemCode.REDIS_CLUSTER_NOT_ELECTABLE,
-                    "The replica has not synchronized with its primary, or has been disconnected for longer than cluster-node-timeout.",
+                    "The replica has not synchronized with its primary, or has been disconnected for longer than "
+                            + maxDownMillis + " ms.",
                     "If this persists, read the cause in the server's log."));
         }
 

@@ -15,15 +15,28 @@ class ClusterNodesTest {
 
     @Test
     void countsOnlyPrimariesWithSlots() {
-        assertThat(ClusterNodes.parse(OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 7 connected 0-5460\n"))
-                .isEqualTo(new ShardStatus("bb", 3, 7, true, false));
-        assertThat(ClusterNodes.parse(OTHERS + "aa 10.0.0.1:6379@16379 myself,slave bb 0 0 2 connected\n"))
-                .isEqualTo(new ShardStatus("aa", 2, 2, false, false));
+        assertThat(ClusterNodes.parse(OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 7 connected 0-5460\n", 9))
+                .isEqualTo(new ShardStatus("bb", 3, 7, true, false, 9, true));
+        assertThat(ClusterNodes.parse(OTHERS + "aa 10.0.0.1:6379@16379 myself,slave bb 0 0 2 connected\n", 9))
+                .isEqualTo(new ShardStatus("aa", 2, 2, false, false, 9, true));
+    }
+
+    @Test
+    void oneNodeWithoutNofailoverEnablesAutomaticFailover() {
+        String nodes = """
+                aa 10.0.0.1:6379@16379 myself,master,nofailover - 0 0 7 connected 0-16383
+                dd 10.0.0.4:6379@16379 master,fail - 0 1 1 disconnected
+                """;
+        assertThat(ClusterNodes.parse(nodes + "bb 10.0.0.2:6379@16379 slave,nofailover aa 0 1 7 connected\n", 7))
+                .isEqualTo(new ShardStatus("aa", 1, 7, true, false, 7, false));
+        assertThat(ClusterNodes.parse(nodes + "bb 10.0.0.2:6379@16379 slave aa 0 1 7 connected\n", 7))
+                .isEqualTo(new ShardStatus("aa", 1, 7, true, false, 7, true));
     }
 
     @Test
     void importedSlotIsNotServedYet() {
-        assertThat(ClusterNodes.parse(OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 0 connected [5461-<-bb]\n"))
-                .isEqualTo(new ShardStatus("bb", 2, 0, false, true));
+        assertThat(ClusterNodes.parse(
+                        OTHERS + "ee 10.0.0.1:6379@16379 myself,master - 0 0 0 connected [5461-<-bb]\n", 9))
+                .isEqualTo(new ShardStatus("bb", 2, 0, false, true, 9, true));
     }
 }

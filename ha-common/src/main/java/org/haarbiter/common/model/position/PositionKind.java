@@ -13,14 +13,21 @@ public enum PositionKind {
     /** The applied offsets of a message stream's partitions: {@code orders-0:1234,orders-1:99}. */
     STREAM_OFFSETS,
     /** As {@link #REPLICATION_OFFSET}, in one shard of a Redis Cluster. */
-    SHARD_OFFSET;
+    SHARD_OFFSET,
+    /** As {@link #SHARD_OFFSET}, where nodes accept writes only under a lease and hold elections only on request. */
+    LEASED_SHARD_OFFSET;
 
     /**
      * Whether the servers elect their primary themselves, as in Redis Cluster. The arbiter then records the outcome and can request an
-     * election, but never fences or repoints a server.
+     * election, but never repoints a server.
      */
     public boolean electsPrimary() {
-        return this == SHARD_OFFSET;
+        return this == SHARD_OFFSET || this == LEASED_SHARD_OFFSET;
+    }
+
+    /** Whether a server accepts writes only under a lease, and its agent fences it otherwise. */
+    public boolean usesLeases() {
+        return this != SHARD_OFFSET;
     }
 
     /**
@@ -31,7 +38,7 @@ public enum PositionKind {
         return switch (this) {
             case MYSQL_GTID -> 64;
             case MARIADB_GTID -> 1;
-            case REPLICATION_OFFSET, STREAM_OFFSETS, SHARD_OFFSET -> 0;
+            case REPLICATION_OFFSET, STREAM_OFFSETS, SHARD_OFFSET, LEASED_SHARD_OFFSET -> 0;
         };
     }
 
@@ -78,7 +85,7 @@ public enum PositionKind {
     public String unit() {
         return switch (this) {
             case MYSQL_GTID, MARIADB_GTID -> "transactions";
-            case REPLICATION_OFFSET, SHARD_OFFSET -> "bytes";
+            case REPLICATION_OFFSET, SHARD_OFFSET, LEASED_SHARD_OFFSET -> "bytes";
             case STREAM_OFFSETS -> "messages";
         };
     }
@@ -88,7 +95,7 @@ public enum PositionKind {
      * Redis does. Its data must be saved first.
      */
     public boolean resyncsAutomatically() {
-        return this == REPLICATION_OFFSET || this == SHARD_OFFSET;
+        return this == REPLICATION_OFFSET || electsPrimary();
     }
 
     /**
@@ -100,7 +107,7 @@ public enum PositionKind {
         return switch (this) {
             case MYSQL_GTID -> MysqlGtidSet.parse(text);
             case MARIADB_GTID -> MariadbGtidSet.parse(text);
-            case REPLICATION_OFFSET, SHARD_OFFSET -> ReplicationOffset.parse(text);
+            case REPLICATION_OFFSET, SHARD_OFFSET, LEASED_SHARD_OFFSET -> ReplicationOffset.parse(text);
             case STREAM_OFFSETS -> StreamOffsets.parse(text);
         };
     }

@@ -180,6 +180,7 @@ public record SwitchPlan(
                         target,
                         "",
                         "",
+                        0,
                         "",
                         replicas,
                         ACTOR,

@@ -46,7 +46,7 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
     /** The reason why groups with this position kind cannot have this durability; null if they can. */
     public static @Nullable String problem(PositionKind kind, Durability durability) {
         if (kind.electsPrimary() && durability != Durability.AVAILABLE) {
-            return "Redis Cluster also promotes replicas without the arbiter, so the loss of a shard cannot be limited (must be available)";
+            return "the arbiter cannot limit the data loss of a Redis Cluster shard (must be available)";
         }
         return durability == Durability.LOSSLESS ? kind.losslessUnsupportedReason() : null;
     }

@@ -560,6 +560,7 @@ public final class CandidateSelector {
                         candidate.report().member(),
                         candidate.report().instance(),
                         candidate.report().serverId(),
+                        0,
                         targetPosition.toString(),
                         compatible,
                         reason,

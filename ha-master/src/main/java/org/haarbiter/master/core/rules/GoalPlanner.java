@@ -123,7 +123,13 @@ public final class GoalPlanner {
             return observeGoal(term, 0, "the group is not adopted yet");
         }
         if (group.positionKind().electsPrimary()) {
-            return ShardRules.goal(group, lastReport, reports, term, timeouts);
+            if (!group.positionKind().usesLeases()
+                    || !lastReport.report().member().equals(group.primary())) {
+                return ShardRules.goal(group, lastReport, reports, term, timeouts);
+            }
+            return group.phase().isSelectingCandidate()
+                    ? fencedGoal(term, group, "it is being replaced")
+                    : primaryGoal(group, lastReport, reports, history, term, timeouts);
         }
 
         Member member = group.members().get(lastReport.report().member());

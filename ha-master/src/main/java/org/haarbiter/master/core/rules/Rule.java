@@ -21,10 +21,10 @@ public enum Rule {
             "When a semi-sync client outside the group may acknowledge commits, the log records it; no failover is lossless until that client has left and the replicas have caught up.",
             UnmanagedAcksRule::check),
     SHARD_ELECTED(
-            "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Such a group is never fenced or repointed, and its primary is not replaced for being hung or unreachable.",
+            "When Redis Cluster has promoted a member of a shard, or the shard's primary is back, the log records it. Without leases a shard is never fenced, and its primary is not replaced for being hung or unreachable.",
             ShardRules::checkElected),
     SHARD_ELECTION(
-            "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited, and skips the vote only if an operator accepts data loss.",
+            "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited or, with leases, the primary is fenced. It skips the vote only with leases in every shard, or if an operator accepts data loss.",
             ShardRules::checkElection),
     COMPLETE(
             "A switch is complete when the new primary reports that it is writable at the switch's epoch.",

@@ -1,13 +1,14 @@
 package org.haarbiter.master.core.rules;
 
+import static org.haarbiter.master.core.rules.RedisClusterSnapshot.claimedEpoch;
+import static org.haarbiter.master.core.rules.RedisClusterSnapshot.statusOf;
+
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Predicate;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -34,8 +35,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The rules and goals for a group that is one shard of a Redis Cluster. Redis Cluster decides which member is the primary, and the log
- * follows it. No lease stops a primary there, so an election is forced only while the primary's own agent reports that its process has
- * exited. Stateless.
+ * follows it. Without leases nothing stops a primary, so an election is forced only while the primary's own agent reports that its process
+ * has exited. With leases the old primary is fenced before any election, and the new one gets its lease once it is logged. Stateless.
  */
 public final class ShardRules {
     private static final Skip NOT_A_SHARD = new Skip("the group is not a Redis Cluster shard");
@@ -47,6 +48,7 @@ public final class ShardRules {
 
     /** The verdict that replaces a rule's own for a shard; null if the rule applies unchanged. */
     static @Nullable Verdict override(Rule rule, GroupSnapshot snapshot) {
+        boolean leased = isLeased(snapshot);
         return switch (rule) {
             case MEMBER_JOINS -> checkJoin(snapshot);
             case UNMANAGED_ACKS,
@@ -58,18 +60,22 @@ public final class ShardRules {
                     ACKS_DRIFTED,
                     RESTARTED_WHILE_PAUSED,
                     PRIMARY_RESTARTED,
-                    PRIMARY_HUNG,
                     PRIMARY_RESET,
                     PRIMARY_ISOLATED,
                     DECREASE_ACKS,
                     SYNC_REPLICAS_LOST,
                     MEMBER_OUT_OF_SYNC,
                     MEMBER_RESYNC,
-                    UPDATE_LEASE_PEERS,
                     INCREASE_ACKS -> new Skip("it does not apply to a Redis Cluster shard");
-            case PRIMARY_UNREACHABLE -> checkUnreachable(snapshot);
+            case PRIMARY_HUNG, UPDATE_LEASE_PEERS ->
+                leased ? null : new Skip("it does not apply to a Redis Cluster shard without leases");
+            case PRIMARY_UNREACHABLE -> leased ? null : checkUnreachable(snapshot);
             default -> null;
         };
+    }
+
+    private static boolean isLeased(GroupSnapshot snapshot) {
+        return snapshot.adopted().positionKind().usesLeases();
     }
 
     private static Verdict checkUnreachable(GroupSnapshot snapshot) {
@@ -113,6 +119,18 @@ public final class ShardRules {
         if (samePrimary && (role == TargetRole.ELECT || (role == TargetRole.TAKE_OVER && !report.writable()))) {
             return new Skip(message);
         }
+        if (isLeased(snapshot)) {
+            if (samePrimary && group.phase() instanceof Phase.Electing) {
+                return new Skip(message + ", but the election may still replace it");
+            }
+            String blocker = fenceBlocker(snapshot);
+            blocker = blocker != null || samePrimary
+                    ? blocker
+                    : RedisClusterSnapshot.of(snapshot).epochCollision();
+            if (blocker != null) {
+                return new Block(message + ", but " + blocker);
+            }
+        }
         TreeSet<String> replicas = new TreeSet<>();
         group.replicas().forEach(replica -> replicas.add(replica.name()));
         TreeMap<String, String> evidence = new TreeMap<>(snapshot.evidence());
@@ -124,6 +142,7 @@ public final class ShardRules {
                         report.member(),
                         report.instance(),
                         report.serverId(),
+                        claimedEpoch(elected),
                         report.received(),
                         replicas,
                         message,
@@ -146,39 +165,24 @@ public final class ShardRules {
                 }
             }
         }
-        return newest != null
-                        && claimedEpoch(newest) >= 0
-                        && snapshot.isInState(
-                                ServerState.RUNNING, newest.report().member())
-                        && (claimedEpoch(snapshot.reportOf(group.primary())) >= 0 || isCredible(snapshot, newest))
+        if (newest == null
+                || !snapshot.isInState(ServerState.RUNNING, newest.report().member())) {
+            return null;
+        }
+        // A former primary that restarts behind a partition still claims the slots.
+        long logged = group.primaryTerm().configEpoch();
+        return claimedEpoch(newest) >= (newest.report().member().equals(group.primary()) ? logged : logged + 1)
                 ? newest
                 : null;
     }
 
-    /**
-     * Tests a claim that cannot be compared with the logged primary's, and so may be the outdated claim of a former primary. A replica
-     * reports the configuration epoch of its primary.
-     */
-    private static boolean isCredible(GroupSnapshot snapshot, ReceivedReport claimant) {
-        String name = claimant.report().member();
-        for (ReceivedReport lastReport : snapshot.reports().values()) {
-            ShardStatus shard = lastReport.report().server().shard();
-            if (shard != null
-                    && isReplicaOfPrimary(snapshot, lastReport)
-                    && shard.configEpoch() > claimedEpoch(claimant)) {
-                return false;
-            }
-        }
-        return isWritable(snapshot, name)
-                || (snapshot.adopted().phase() instanceof Phase.Electing electing
-                        && electing.candidate().equals(name));
-    }
-
-    /** The configuration epoch at which the member claims slots; -1 if it claims none. */
-    private static long claimedEpoch(@Nullable ReceivedReport lastReport) {
-        ShardStatus shard =
-                lastReport == null ? null : lastReport.report().server().shard();
-        return shard != null && shard.servesSlots() ? shard.configEpoch() : -1;
+    /** Why the old primary of a shard with leases may still accept writes; null if it cannot. */
+    private static @Nullable String fenceBlocker(GroupSnapshot snapshot) {
+        // An election starts only after the proof, and the primary gets no lease during it.
+        return snapshot.adopted().phase() instanceof Phase.Electing || OldPrimaryFenceCheck.fenceProof(snapshot) != null
+                ? null
+                : snapshot.adopted().primary() + " is not fenced yet: "
+                        + OldPrimaryFenceCheck.mayBeWritableReason(snapshot);
     }
 
     private static boolean isWritable(GroupSnapshot snapshot, String member) {
@@ -223,6 +227,9 @@ public final class ShardRules {
         if (!group.phase().isSelectingCandidate()) {
             return new Skip("no switch is in progress");
         }
+        if (isLeased(snapshot) && group.phase() instanceof Phase.Electing electing) {
+            return checkLeasedElection(snapshot, electing);
+        }
         if (electionRole(group.phase()) == TargetRole.ELECT) {
             return checkSwitchover(snapshot);
         }
@@ -241,6 +248,51 @@ public final class ShardRules {
                         "Redis Cluster has not promoted " + candidate
                                 + ", which needs the votes of a majority of the primaries",
                         takeover(snapshot));
+    }
+
+    /**
+     * Never gives up on the candidate. It may have won without anyone knowing, and its claim could later beat that of another primary.
+     */
+    private static Verdict checkLeasedElection(GroupSnapshot snapshot, Phase.Electing electing) {
+        String candidate = electing.candidate();
+        ReceivedReport lastReport = snapshot.reportOf(candidate);
+        if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {
+            return new Block(
+                    "the outcome of the election is unknown until candidate " + candidate + " reports again",
+                    takeover(snapshot));
+        }
+        if (snapshot.phaseNanos() < Timeouts.nanos(Phase.Electing.TIMEOUT_MILLIS)) {
+            return new Block("waiting for Redis Cluster to promote " + candidate);
+        }
+
+        String cause =
+                "Redis Cluster has not promoted " + candidate + " within " + Phase.Electing.TIMEOUT_MILLIS + " ms";
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        if (electing.role() == TargetRole.ELECT
+                && primary != null
+                && snapshot.isInState(ServerState.RUNNING, primary.report().member())
+                && !lastReport.received().covers(primary.received())) {
+            return new Block(
+                    cause + ", and it is missing writes of " + primary.report().member(), takeover(snapshot));
+        }
+        return electing.role() == TargetRole.TAKE_OVER
+                ? new Block(cause, takeover(snapshot))
+                : startTakeover(snapshot, candidate, cause);
+    }
+
+    private static Verdict startTakeover(GroupSnapshot snapshot, String candidate, String cause) {
+        ShardStatus status = statusOf(snapshot.reportOf(candidate));
+        String blocker = status == null
+                ? candidate + " has not reported its view of the cluster"
+                : RedisClusterSnapshot.of(snapshot).takeoverBlocker(status);
+        return blocker != null
+                ? new Block(cause + "; no automatic takeover: " + blocker, takeover(snapshot))
+                : startElection(
+                        snapshot,
+                        candidate,
+                        TargetRole.TAKE_OVER,
+                        "CLUSTER FAILOVER TAKEOVER on " + candidate + ": " + cause
+                                + ", and every unreachable primary is fenced");
     }
 
     private static Verdict checkSwitchover(GroupSnapshot snapshot) {
@@ -263,9 +315,19 @@ public final class ShardRules {
 
         String candidate = ((Phase.Draining) group.phase()).candidate();
         String blocker = switchoverBlocker(snapshot, candidate);
-        return blocker != null
-                ? abort(snapshot, blocker)
-                : startElection(snapshot, candidate, "CLUSTER FAILOVER on " + candidate);
+        if (blocker != null) {
+            return abort(snapshot, blocker);
+        }
+        String unfenced = isLeased(snapshot) ? fenceBlocker(snapshot) : null;
+        Verdict verdict = unfenced != null
+                ? new Block(unfenced)
+                : startElection(snapshot, candidate, TargetRole.ELECT, "CLUSTER FAILOVER on " + candidate);
+        // A fenced primary must not wait indefinitely.
+        return isLeased(snapshot)
+                        && verdict instanceof Block block
+                        && snapshot.phaseNanos() >= Timeouts.nanos(Phase.Electing.TIMEOUT_MILLIS)
+                ? abort(snapshot, block.reason())
+                : verdict;
     }
 
     /** Why a shard cannot be switched over to this replica now; null if it can. */
@@ -281,9 +343,8 @@ public final class ShardRules {
                 : candidate + " cannot be promoted: " + blockers.get(0).text();
     }
 
-    private static @Nullable String migrationBlocker(GroupSnapshot snapshot) {
-        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
-        ShardStatus shard = primary == null ? null : primary.report().server().shard();
+    static @Nullable String migrationBlocker(GroupSnapshot snapshot) {
+        ShardStatus shard = statusOf(snapshot.reportOf(snapshot.adopted().primary()));
         return shard != null && shard.migrating()
                 ? snapshot.adopted().primary()
                         + " is migrating a slot, which its replicas may not know (finish the migration first)"
@@ -293,9 +354,10 @@ public final class ShardRules {
     /** Why an operator cannot start a failover of this shard; null if they can. */
     public static @Nullable String failoverBlocker(GroupSnapshot snapshot, boolean acceptDataLoss) {
         Group group = snapshot.adopted();
-        if (isWritable(snapshot, group.primary())) {
-            return group.primary() + " accepts writes, and a Redis Cluster node cannot be fenced (hactl switchover "
-                    + group.name() + " --reason ... replaces it)";
+        if (isWritable(snapshot, group.primary()) && !(isLeased(snapshot) && acceptDataLoss)) {
+            return group.primary() + " accepts writes"
+                    + (isLeased(snapshot) ? "" : ", and a Redis Cluster node without leases cannot be fenced")
+                    + " (hactl switchover " + group.name() + " --reason ... replaces it)";
         }
         if (acceptDataLoss) {
             String migration = migrationBlocker(snapshot);
@@ -305,54 +367,21 @@ public final class ShardRules {
                             + ". If it is lost, make sure that it is stopped, run CLUSTER FAILOVER TAKEOVER on its most advanced"
                             + " replica, and then repair the slot with 'redis-cli --cluster fix'";
         }
+        if (isLeased(snapshot)) {
+            return group.phase() instanceof Phase.Electing electing
+                    ? takeover(snapshot).appendTo("the election of " + electing.candidate() + " may still succeed")
+                    : null;
+        }
         return isPrimaryDown(snapshot) ? null : takeover(snapshot).appendTo(notDownMessage(group));
     }
 
     /** Why no replica could be elected if a drill killed this shard's primary; null if one could. */
     public static @Nullable String drillBlocker(GroupSnapshot snapshot) {
-        return majorityBlocker(
-                snapshot,
-                other -> !other.isInState(ServerState.RUNNING, other.adopted().primary()));
+        return RedisClusterSnapshot.of(snapshot).majorityBlocker(ShardRules::isPrimaryNotRunning);
     }
 
-    /**
-     * Why the other primaries are too few to elect a replica of this shard; null if they may be enough. Primaries of shards that are not
-     * adopted are assumed to vote.
-     *
-     * @param cannotVote tests another shard of the same cluster. A shard in a drill never counts as a voter
-     */
-    private static @Nullable String majorityBlocker(GroupSnapshot snapshot, Predicate<GroupSnapshot> cannotVote) {
-        ShardStatus shard = latestStatus(snapshot);
-        if (shard == null) {
-            return null;
-        }
-        int voters = shard.primaries() - 1;
-        for (Group group : snapshot.state().groups().values()) {
-            if (!group.positionKind().electsPrimary() || group.name().equals(snapshot.name())) {
-                continue;
-            }
-            GroupSnapshot other = snapshot.snapshotOf().apply(group.name());
-            ShardStatus status = latestStatus(other);
-            if (status != null
-                    && status.cluster().equals(shard.cluster())
-                    && (group.phase() instanceof Phase.Drilling || cannotVote.test(other))) {
-                voters--;
-            }
-        }
-        int required = shard.primaries() / 2 + 1;
-        return voters >= required
-                ? null
-                : "an election needs the votes of " + required + " of the Redis Cluster's " + shard.primaries()
-                        + " primaries, but at most " + Math.max(0, voters) + " can vote";
-    }
-
-    /** The latest status that a member of the shard has reported; null if there is none. */
-    private static @Nullable ShardStatus latestStatus(GroupSnapshot snapshot) {
-        return snapshot.reports().values().stream()
-                .filter(lastReport -> lastReport.report().server().shard() != null)
-                .max(Comparator.comparingLong(ReceivedReport::arrivedNanos))
-                .map(lastReport -> lastReport.report().server().shard())
-                .orElse(null);
+    private static boolean isPrimaryNotRunning(GroupSnapshot snapshot) {
+        return !snapshot.isInState(ServerState.RUNNING, snapshot.adopted().primary());
     }
 
     private static String notDownMessage(Group group) {
@@ -369,13 +398,20 @@ public final class ShardRules {
 
     private static Verdict checkFailover(GroupSnapshot snapshot, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
-        if (!sealing.acceptDataLoss() && !isPrimaryDown(snapshot)) {
+        boolean leased = isLeased(snapshot);
+        String unfenced = leased ? fenceBlocker(snapshot) : null;
+        if (unfenced != null) {
+            return new Block(unfenced);
+        }
+        if (!leased && !sealing.acceptDataLoss() && !isPrimaryDown(snapshot)) {
             return new Block(notDownMessage(group), takeover(snapshot));
         }
         // A failed election would keep the replica from starting another for four node timeouts.
-        String noMajority =
-                sealing.acceptDataLoss() ? null : majorityBlocker(snapshot, ShardRules::isPrimaryDownOrHung);
-        if (noMajority != null) {
+        String noMajority = sealing.acceptDataLoss()
+                ? null
+                : RedisClusterSnapshot.of(snapshot)
+                        .majorityBlocker(leased ? ShardRules::isPrimaryNotRunning : ShardRules::isPrimaryDownOrHung);
+        if (noMajority != null && !leased) {
             return new Block(noMajority, takeover(snapshot));
         }
         int hookMillis = snapshot.timeouts().hooks().failoverMillis();
@@ -389,9 +425,9 @@ public final class ShardRules {
             if (lastReport == null || !isReplicaOfPrimary(snapshot, lastReport)) {
                 continue;
             }
-            // The link to an unreachable primary stays open for a minute, so a takeover does not wait for it.
+            // The link to an unreachable primary stays open for a minute, so the wait has a timeout.
             if (lastReport.report().sealedEpoch() != group.epoch()
-                    && (!sealing.acceptDataLoss()
+                    && ((!sealing.acceptDataLoss() && !leased)
                             || snapshot.phaseNanos()
                                     < Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis()))) {
                 return new Block("waiting for " + member.name() + " to lose its connection to " + group.primary());
@@ -404,18 +440,29 @@ public final class ShardRules {
                 .toList();
         if (candidates.isEmpty()) {
             return new Block(
-                    "no eligible replica has all writes of the others, so the failover is left to Redis Cluster"
+                    "no eligible replica has all writes of the others"
+                            + (leased ? "" : ", so the failover is left to Redis Cluster")
                             + SwitchoverInitiator.describeIneligible(snapshot),
                     takeover(snapshot));
         }
         String candidate = CandidateRanking.best(snapshot, candidates).report().member();
-        return startElection(
-                snapshot,
-                candidate,
-                sealing.acceptDataLoss()
-                        ? "CLUSTER FAILOVER TAKEOVER on " + candidate + ": data loss accepted by an operator"
-                        : "CLUSTER FAILOVER FORCE on " + candidate + ", the most advanced replica: the process of "
-                                + group.primary() + " has exited");
+        if (sealing.acceptDataLoss()) {
+            return startElection(
+                    snapshot,
+                    candidate,
+                    TargetRole.TAKE_OVER,
+                    "CLUSTER FAILOVER TAKEOVER on " + candidate + ": data loss accepted by an operator");
+        }
+        return noMajority != null
+                ? startTakeover(snapshot, candidate, noMajority)
+                : startElection(
+                        snapshot,
+                        candidate,
+                        TargetRole.ELECT_FORCED,
+                        "CLUSTER FAILOVER FORCE on " + candidate + ", the most advanced replica: "
+                                + (leased
+                                        ? OldPrimaryFenceCheck.fenceProof(snapshot)
+                                        : "the process of " + group.primary() + " has exited"));
     }
 
     private static boolean isCandidate(
@@ -447,14 +494,18 @@ public final class ShardRules {
                         .equals(lastReport.report().source());
     }
 
-    private static Verdict startElection(GroupSnapshot snapshot, String candidate, String reason) {
+    private static Verdict startElection(GroupSnapshot snapshot, String candidate, TargetRole role, String reason) {
         Group group = snapshot.adopted();
-        ShardStatus shard = Objects.requireNonNull(Objects.requireNonNull(snapshot.reportOf(candidate))
-                .report()
-                .server()
-                .shard());
-        Phase.Electing election =
-                new Phase.Electing(candidate, electionRole(group.phase()), shard.cluster(), snapshot.timestampMillis());
+        ShardStatus shard = Objects.requireNonNull(statusOf(snapshot.reportOf(candidate)));
+        boolean overridden = group.phase() instanceof Phase.Sealing sealing && sealing.acceptDataLoss();
+        String blocker = isLeased(snapshot) && !overridden
+                ? RedisClusterSnapshot.of(snapshot).epochBlocker(candidate, shard)
+                : null;
+        if (blocker != null) {
+            return new Block("no election yet: " + blocker, takeover(snapshot));
+        }
+
+        Phase.Electing election = new Phase.Electing(candidate, role, shard.cluster(), snapshot.timestampMillis());
         String competitor = election.competitor(snapshot.state());
         return competitor != null
                 ? new Block(
@@ -502,7 +553,7 @@ public final class ShardRules {
         return new Skip("no member is waiting to join");
     }
 
-    /** The goal of a shard's member. Only an election and a drill make its agent change the server. */
+    /** The goal of a shard's member, other than a primary with leases. */
     static Goal goal(
             Group group, ReceivedReport lastReport, Map<String, ReceivedReport> reports, long term, Timeouts timeouts) {
         String name = lastReport.report().member();
@@ -528,7 +579,9 @@ public final class ShardRules {
                     && isDown(primary)
                     && lastReport.arrivedNanos() - primary.arrivedNanos()
                             < Timeouts.nanos(timeouts.heartbeatTimeoutMillis());
-            if (electing.role() != TargetRole.ELECT_FORCED || stillDown) {
+            if (electing.role() != TargetRole.ELECT_FORCED
+                    || stillDown
+                    || group.positionKind().usesLeases()) {
                 return goal(group, term, electing.role(), timeouts.leaseMillis(), "it replaces " + group.primary());
             }
         }

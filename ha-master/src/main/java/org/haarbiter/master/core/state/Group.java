@@ -66,6 +66,8 @@ public record Group(
      *     a list; without a list there is no peer lease
      * @param unmanagedAcks describes the clients outside the group that may have acknowledged writes which the replicas
      *     are missing; empty if there are none. Otherwise {@code requiredAcks} proves nothing
+     * @param configEpoch in a Redis Cluster shard, the primary's configuration epoch when it was logged; otherwise 0. A claim to the
+     *     shard's slots at a lower epoch is outdated
      */
     public record PrimaryTerm(
             String primary,
@@ -73,7 +75,8 @@ public record Group(
             int requiredAcks,
             String minPosition,
             SortedSet<String> peers,
-            String unmanagedAcks) {
+            String unmanagedAcks,
+            long configEpoch) {
         /** Copies the collection. */
         public PrimaryTerm {
             peers = Collections.unmodifiableSortedSet(new TreeSet<>(peers));
@@ -419,6 +422,10 @@ public record Group(
             builder.minPosition = newMinPosition;
             builder.phase = newPhase;
         });
+    }
+
+    Group withConfigEpoch(long configEpoch) {
+        return with(builder -> builder.configEpoch = configEpoch);
     }
 
     /** The group with a member at another address. The IP addresses of its former host name no longer apply. */

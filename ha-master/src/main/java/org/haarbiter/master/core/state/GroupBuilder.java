@@ -17,6 +17,7 @@ final class GroupBuilder {
     SortedMap<String, Member> members;
     SortedSet<String> peers;
     String unmanagedAcks;
+    long configEpoch;
 
     @Nullable
     Pause pause;
@@ -43,6 +44,7 @@ final class GroupBuilder {
         this.members = original.members();
         this.peers = original.primaryTerm().peers();
         this.unmanagedAcks = original.primaryTerm().unmanagedAcks();
+        this.configEpoch = original.primaryTerm().configEpoch();
         this.pause = original.maintenance().pause();
         this.downtimes = original.maintenance().downtimes();
         this.consecutiveFailovers = original.history().consecutiveFailovers();
@@ -62,7 +64,8 @@ final class GroupBuilder {
                 original.positionKind(),
                 policy,
                 epoch,
-                new Group.PrimaryTerm(primary, primaryInstance, requiredAcks, minPosition, peers, unmanagedAcks),
+                new Group.PrimaryTerm(
+                        primary, primaryInstance, requiredAcks, minPosition, peers, unmanagedAcks, configEpoch),
                 phase,
                 members,
                 new Group.Maintenance(pause, downtimes, overrides),

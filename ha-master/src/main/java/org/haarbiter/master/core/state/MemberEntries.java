@@ -61,8 +61,10 @@ public final class MemberEntries {
          * @param requiredAcks how many acks the primary's commits are known to have waited for
          * @param minPosition the primary's position. How earlier commits were acknowledged is unknown, so every later
          *     candidate of a lossless group must have this position
+         * @param configEpoch see {@link Group.PrimaryTerm#configEpoch}
          */
-        public record InitialPrimary(String primary, String instance, int requiredAcks, String minPosition) {}
+        public record InitialPrimary(
+                String primary, String instance, int requiredAcks, String minPosition, long configEpoch) {}
 
         /**
          * The maintenance state that survives a recovery. A scheduled switchover is dropped, because it may already
@@ -107,7 +109,8 @@ public final class MemberEntries {
                             initial.requiredAcks(),
                             initial.minPosition(),
                             new TreeSet<>(),
-                            ""),
+                            "",
+                            initial.configEpoch()),
                     new Phase.Promoting(""),
                     members,
                     outdated == null

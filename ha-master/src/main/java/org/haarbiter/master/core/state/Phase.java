@@ -134,7 +134,7 @@ public sealed interface Phase {
         }
 
         /**
-         * Another group of the same Redis Cluster whose election may still be running; null if there is none. Concurrent elections
+         * A group of the same Redis Cluster whose election may still be running; null if there is none. Concurrent elections
          * compete for one epoch, and the loser may not retry for four node timeouts.
          */
         public @Nullable String competitor(ClusterState state) {

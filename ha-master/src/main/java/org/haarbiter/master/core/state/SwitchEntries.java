@@ -334,7 +334,7 @@ public final class SwitchEntries {
         }
     }
 
-    /** A replica of a Redis Cluster shard may request its election. Has no effect while another shard of that cluster holds one. */
+    /** A replica of a Redis Cluster shard may request its election. Has no effect while another election in that cluster may be running. */
     @LogEntry.Kind("election-started")
     public record ElectionStarted(
             String group, long epoch, Phase.Electing election, String reason, long timestampMillis) implements AtEpoch {
@@ -343,7 +343,7 @@ public final class SwitchEntries {
             Group current = state.group(group);
             if (current == null
                     || current.epoch() != epoch
-                    || !(current.phase() instanceof Phase.Sealing || current.phase() instanceof Phase.Draining)
+                    || !current.phase().isSelectingCandidate()
                     || election.competitor(state) != null) {
                 return state;
             }
@@ -365,6 +365,7 @@ public final class SwitchEntries {
      *
      * @param instance the candidate's server process; no other process may become writable at this epoch
      * @param writerId the candidate's server ID, as it appears in the transactions that it writes; empty if unknown
+     * @param configEpoch see {@link Group.PrimaryTerm#configEpoch}
      * @param targetPosition the position that the candidate must apply before it becomes writable
      * @param compatible the members whose entire history is part of the candidate's. Every other replica is marked out
      *     of sync, because its extra writes would make it diverge silently from the new primary
@@ -378,6 +379,7 @@ public final class SwitchEntries {
             String candidate,
             String instance,
             String writerId,
+            long configEpoch,
             String targetPosition,
             SortedSet<String> compatible,
             String proof,
@@ -431,6 +433,7 @@ public final class SwitchEntries {
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.
             next = next.withRequiredAcks(next.initialAcks())
+                    .withConfigEpoch(configEpoch)
                     .withPeers(new TreeSet<>())
                     .withPendingHooks(next.pendingHooks().withCandidate(candidate));
             TreeMap<String, String> details = new TreeMap<>(evidence);
