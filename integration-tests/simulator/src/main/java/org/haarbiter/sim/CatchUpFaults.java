@@ -32,7 +32,7 @@ final class CatchUpFaults {
 
     /** Acts as an operator who follows the remedy of a failover that the policy blocks; false if there is none. */
     static boolean overridePolicy(World world, SimGroup group) {
-        Matcher remedy = REMEDY.matcher(world.explain(group));
+        Matcher remedy = REMEDY.matcher(world.explain(group.name));
         if (!remedy.find()) {
             return false;
         }

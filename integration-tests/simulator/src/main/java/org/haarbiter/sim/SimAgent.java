@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * A simulated agent, which runs the production {@link AgentCore} against a simulated server in the same way as the real
  * agent loop.
  */
-final class SimAgent extends SimProcess {
+final class SimAgent extends SimAgentProcess {
     static final long HEARTBEAT_NANOS = 100_000_000;
     /**
      * The observation of a server that the agent has never reached. An agent that starts while its server is down has
@@ -42,7 +42,7 @@ final class SimAgent extends SimProcess {
     private static final long RECHECK_INTERVAL = 20_000_000;
     private static final long READ_ONLY_TIMEOUT = 1_000_000_000;
     private static final long PROBE_TIMEOUT = 150_000_000;
-    private static final AgentTimeouts TIMEOUTS = new AgentTimeouts(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000);
+    static final AgentTimeouts TIMEOUTS = new AgentTimeouts(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000);
 
     final SimServer server;
     private final World world;
@@ -98,7 +98,7 @@ final class SimAgent extends SimProcess {
     private @Nullable SimMaster leader;
 
     SimAgent(SimServer server, String site, World world, SeededRandom random) {
-        super("agent-" + server.name, world.eventQueue, random);
+        super(server.group.name, server.name, world.eventQueue, random);
         this.server = server;
         this.world = world;
         this.random = random;
@@ -208,6 +208,7 @@ final class SimAgent extends SimProcess {
         return fence != null;
     }
 
+    @Override
     void onResponse(SimMaster master, HeartbeatResponse response) {
         leader = master;
         if (cloneListener != null) {
@@ -351,6 +352,7 @@ final class SimAgent extends SimProcess {
         }
     }
 
+    @Override
     PeerLeaseResponse onPeerRequest(PeerLeaseRequest request) {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent receives messages");
         PeerLeaseResponse response = agentCore.onPeerRequest(request, host -> true, clock());
@@ -359,6 +361,7 @@ final class SimAgent extends SimProcess {
         return response;
     }
 
+    @Override
     void onPeerResponse(PeerLeaseResponse response) {
         AgentCore agentCore = Objects.requireNonNull(core, "only a running agent receives messages");
         agentCore.onPeerResponse(response);

@@ -80,7 +80,7 @@ final class SimMaster extends SimProcess {
 
     // Volatile state.
     private Arbiter arbiter;
-    private HeartbeatResponder<SimAgent> responder;
+    private HeartbeatResponder<SimAgentProcess> responder;
     private @Nullable EndpointVoteCollector endpointVotes;
     private boolean leader;
     private boolean announced;
@@ -93,7 +93,7 @@ final class SimMaster extends SimProcess {
     private final TreeMap<String, Integer> matchIndex = new TreeMap<>();
     private long readSequence;
     private final TreeMap<String, Long> ackedReads = new TreeMap<>();
-    private HeartbeatResponder<SimAgent>.@Nullable ConfirmationRound round;
+    private HeartbeatResponder<SimAgentProcess>.@Nullable ConfirmationRound round;
     private long roundNumber;
     private int noopIndex;
     private final TreeMap<String, Long> pendingRequests = new TreeMap<>();
@@ -110,7 +110,7 @@ final class SimMaster extends SimProcess {
         this.responder = newResponder(arbiter);
     }
 
-    private static HeartbeatResponder<SimAgent> newResponder(Arbiter arbiter) {
+    private static HeartbeatResponder<SimAgentProcess> newResponder(Arbiter arbiter) {
         return new HeartbeatResponder<>(arbiter, SWITCH_GAP, STEADY_GAP);
     }
 
@@ -523,19 +523,19 @@ final class SimMaster extends SimProcess {
         }
     }
 
-    void onHeartbeat(SimAgent agent, Heartbeat heartbeat) {
+    void onHeartbeat(SimAgentProcess agent, Heartbeat heartbeat) {
         long now = clock();
         // A heartbeat counts as a sign of life only after the agent has reached its server.
         if (heartbeat.report().serverReached()) {
-            Long before = lastSeenNanos.put(agent.server.name, now);
+            Long before = lastSeenNanos.put(agent.member, now);
             if (before == null || now - before >= HEARTBEAT_GAP) {
-                gapEndNanos.put(agent.server.name, now);
+                gapEndNanos.put(agent.member, now);
             }
         }
         if (responder.recordHeartbeat(heartbeat, now, agent) != null) {
             world.count("heartbeat-rejected");
         } else if (arbiter.isLeader()) {
-            decide(agent.server.group.name);
+            decide(agent.groupName);
             sendResponses();
             startConfirmation();
         }
@@ -589,7 +589,7 @@ final class SimMaster extends SimProcess {
     }
 
     private void startConfirmation() {
-        HeartbeatResponder<SimAgent>.ConfirmationRound newRound = responder.maybeStartRound(clock());
+        HeartbeatResponder<SimAgentProcess>.ConfirmationRound newRound = responder.maybeStartRound(clock());
         if (newRound == null) {
             return;
         }
@@ -616,7 +616,7 @@ final class SimMaster extends SimProcess {
     }
 
     private void finishRound(boolean confirmed) {
-        HeartbeatResponder<SimAgent>.ConfirmationRound finished = round;
+        HeartbeatResponder<SimAgentProcess>.ConfirmationRound finished = round;
         if (finished != null) {
             round = null;
             responder.onRoundEnded(finished, confirmed);
@@ -626,10 +626,9 @@ final class SimMaster extends SimProcess {
     }
 
     private void sendResponses() {
-        for (HeartbeatResponder.Reply<SimAgent> reply : responder.takeResponses()) {
-            SimServer server = reply.path().server;
+        for (HeartbeatResponder.Reply<SimAgentProcess> reply : responder.takeResponses()) {
             Goal sent = reply.response().goal();
-            Goal desired = arbiter.goal(server.group.name, server.name);
+            Goal desired = arbiter.goal(reply.path().groupName, reply.path().member);
             // The addresses for the connectivity check may lag by one tick, so they are not compared.
             if (desired != null
                     && !desired.withOtherMembers(sent.otherMembers()).equals(sent)) {

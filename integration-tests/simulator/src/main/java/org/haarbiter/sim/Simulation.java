@@ -84,6 +84,20 @@ public final class Simulation {
      */
     static Result run(long seed, int fleetSize, boolean keepTrace) {
         SeededRandom random = new SeededRandom(seed);
+        if (seed >= ShardSimulation.FIRST_SEED) {
+            World.Config config = new World.Config(
+                    3,
+                    0,
+                    PositionKind.LEASED_SHARD_OFFSET,
+                    Policy.AVAILABLE,
+                    true,
+                    -1,
+                    QuorumLossPolicy.PEER_LEASE,
+                    0,
+                    false);
+            World world = new World(config, random.split("world"), keepTrace);
+            return run(seed, world, keepTrace, new ShardSimulation(world, random)::run);
+        }
         boolean mysql = random.percent(65);
         SeededRandom engineRandom = random.split("engine");
         boolean redis = engineRandom.percent(12);
@@ -113,11 +127,15 @@ public final class Simulation {
                         ExtraFaults.PROBES.injectedBy(seed)),
                 random.split("world"),
                 keepTrace);
+        return run(seed, world, keepTrace, () -> runPhases(seed, world, random, fleetSize > 0));
+    }
+
+    private static Result run(long seed, World world, boolean keepTrace, Runnable phases) {
         world.eventQueue.log("seed " + seed + ": " + world.config);
         String invariant = null;
         String message = "";
         try {
-            runPhases(seed, world, random, fleetSize > 0);
+            phases.run();
         } catch (InvariantChecker.Violation e) {
             invariant = e.invariant;
             message = String.valueOf(e.getMessage());
@@ -222,7 +240,8 @@ public final class Simulation {
             String reason = world.invariants.unhealthyReason(group, healedNanos);
             if (reason != null) {
                 throw new InvariantChecker.Violation(
-                        "liveness", "group " + group.name + " is unhealthy: " + reason + "; " + world.explain(group));
+                        "liveness",
+                        "group " + group.name + " is unhealthy: " + reason + "; " + world.explain(group.name));
             }
         }
         SimEndpoints endpoints = world.endpoints;
@@ -356,7 +375,7 @@ public final class Simulation {
                     group.lastPromoteNanos = world.eventQueue.now();
                     world.command(new AdminCommand.Promote(
                             group.name, other.name, false, 0, "operator", "try another member"));
-                } else if (!waiting && world.explain(group).contains("accept-data-loss")) {
+                } else if (!waiting && world.explain(group.name).contains("accept-data-loss")) {
                     world.count("operator-accepted-data-loss");
                     String completeServer = world.invariants.serverWithAllWrites(group);
                     // Exception: the command that abandons a candidate that cannot become writable loses no data.
@@ -364,10 +383,10 @@ public final class Simulation {
                         throw new InvariantChecker.Violation(
                                 "17 no needless data-loss override",
                                 "an operator must accept data loss although " + completeServer
-                                        + " is running and has every acknowledged write; " + world.explain(group));
+                                        + " is running and has every acknowledged write; " + world.explain(group.name));
                     }
                     group.lastPromoteNanos = world.eventQueue.now();
-                    Matcher remedy = REMEDY.matcher(world.explain(group));
+                    Matcher remedy = REMEDY.matcher(world.explain(group.name));
                     SimServer target = remedy.find() && world.random.percent(70)
                             ? group.server(remedy.group(1))
                             : group.servers.get(world.random.nextInt(group.servers.size()));

@@ -200,10 +200,10 @@ final class World {
         counts.merge(event, 1L, Long::sum);
     }
 
-    void sendHeartbeat(SimAgent agent, List<SimMaster> receivers, Heartbeat heartbeat) {
+    void sendHeartbeat(SimAgentProcess agent, List<SimMaster> receivers, Heartbeat heartbeat) {
         for (SimMaster master : receivers) {
             int incarnation = master.incarnation();
-            String from = agent.server.name;
+            String from = agent.member;
             network.send(
                     from,
                     master.name,
@@ -213,8 +213,8 @@ final class World {
         }
     }
 
-    void sendResponse(SimMaster master, SimAgent agent, HeartbeatResponse response) {
-        String to = agent.server.name;
+    void sendResponse(SimMaster master, SimAgentProcess agent, HeartbeatResponse response) {
+        String to = agent.member;
         int restoresAtSend = restores;
         network.send(master.name, to, () -> {
             if (restoresAtSend != restores) {
@@ -226,9 +226,9 @@ final class World {
     }
 
     /** Sends a peer lease request to another agent of the group, and delivers the response. */
-    void sendPeerRequest(SimAgent from, SimAgent to, PeerLeaseRequest request) {
-        String requester = from.server.name;
-        String grantor = to.server.name;
+    void sendPeerRequest(SimAgentProcess from, SimAgentProcess to, PeerLeaseRequest request) {
+        String requester = from.member;
+        String grantor = to.member;
         network.send(
                 requester,
                 grantor,
@@ -282,13 +282,13 @@ final class World {
     }
 
     /** The leader's explanations of the rules that fire or block for the group. */
-    String explain(SimGroup group) {
+    String explain(String group) {
         SimMaster leader = leader();
         if (leader == null) {
             return "no leader";
         }
         StringBuilder text = new StringBuilder();
-        for (Explanation explanation : leader.arbiter().explain(group.name, leader.clock(), timestampMillis())) {
+        for (Explanation explanation : leader.arbiter().explain(group, leader.clock(), timestampMillis())) {
             if (!explanation.outcome().equals("skipped")
                     && !explanation.outcome().equals("not-evaluated")) {
                 text.append(explanation.rule())

@@ -35,7 +35,33 @@ final class MutantCatalog {
                 description, file, List.of(original, replacement), faults.firstSeed, faults.step, 2_000, invariant);
     }
 
+    /** A mutant that must break the given invariant in a simulated Redis Cluster. */
+    private static Mutant shardMutant(
+            String description, String invariant, String file, String original, String replacement) {
+        return new Mutant(
+                description, file, List.of(original, replacement), ShardSimulation.FIRST_SEED, 1, 500, invariant);
+    }
+
     static final List<Mutant> DEFAULTS = List.of(
+            shardMutant(
+                    "a Redis Cluster replica is elected before the old primary is fenced",
+                    SPLIT_BRAIN,
+                    master("rules/ShardRules"),
+                    "|| OldPrimaryFenceCheck.fenceProof(snapshot) != null",
+                    "|| true"),
+            shardMutant(
+                    "a Redis Cluster primary keeps its lease while it is replaced",
+                    SPLIT_BRAIN,
+                    master("rules/GoalPlanner"),
+                    "return group.phase().isSelectingCandidate()",
+                    "return group.phase() instanceof Phase.Sealing || group.phase() instanceof Phase.Draining"),
+            shardMutant(
+                    "a Redis Cluster candidate is replaced although it may have won",
+                    ShardSimulation.STALE_CLAIM,
+                    master("rules/ShardRules"),
+                    "if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {",
+                    "if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {"
+                            + " if (true) return FailoverInitiator.start(snapshot, Trigger.CANDIDATE_LOST, candidate, null);"),
             mutant(
                     ExtraFaults.CATCH_UP,
                     "a preferred replica is promoted without the transactions of a donor that failed",

@@ -54,7 +54,9 @@ class ReleaseTest {
     private static void releaseUntilDetaching(World world, SimGroup group) {
         long deadline = world.eventQueue.now() + 20 * SECOND;
         while (!TransitionRules.isDetaching(world.invariants.latestState(), group.name)) {
-            assertThat(world.eventQueue.now()).as(() -> world.explain(group)).isLessThan(deadline);
+            assertThat(world.eventQueue.now())
+                    .as(() -> world.explain(group.name))
+                    .isLessThan(deadline);
             if (world.invariants.latestState().runningTransition(group.name) == null) {
                 world.command(new AdminCommand.Release(group.name, false, "operator", "end of the trial"));
             }

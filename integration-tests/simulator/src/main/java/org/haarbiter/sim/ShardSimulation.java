@@ -1,0 +1,212 @@
+package org.haarbiter.sim;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Phase;
+
+/**
+ * Simulates a Redis Cluster with leases. First the site with most primaries is cut off, and the others must take over. Random partitions,
+ * crashes and switchovers follow, some right after an election, and then every shard must recover.
+ */
+final class ShardSimulation {
+    /** This seed and all higher ones simulate a Redis Cluster. */
+    static final int FIRST_SEED = 1_000_000_001;
+
+    static final String STALE_CLAIM = "30 a replaced Redis Cluster primary never regains its slots";
+
+    private static final long SECOND = 1_000_000_000L;
+    private static final int FAULTS = 12;
+
+    final World world;
+    final List<SimClusterNode> nodes = new ArrayList<>();
+    private final TreeMap<String, SimClusterAgent> agents = new TreeMap<>();
+    private final TreeSet<String> writtenShards = new TreeSet<>();
+    private final SeededRandom random;
+    private final int shards;
+    private boolean injecting;
+
+    ShardSimulation(World world, SeededRandom random) {
+        this.world = world;
+        this.random = random;
+        this.shards = 3 + random.nextInt(3);
+        int replicas = 1 + random.nextInt(2);
+        for (int shard = 1; shard <= shards; shard++) {
+            int primarySite = shard <= shards / 2 + 1 ? 0 : 1 + random.nextInt(2);
+            int direction = 1 + random.nextInt(2);
+            for (int i = 0; i <= replicas; i++) {
+                String name = (char) ('a' + i) + String.valueOf(shard);
+                String site = "s" + (1 + (primarySite + i * direction) % 3);
+                SimClusterNode node = new SimClusterNode(name, "g" + shard, this, random.split(name));
+                world.sites.put(name, site);
+                nodes.add(node);
+                agents.put(name, new SimClusterAgent(node, site, this, random.split("agent-" + name)));
+            }
+        }
+        for (int shard = 1; shard <= shards; shard++) {
+            for (SimClusterNode node : nodes) {
+                node.configure(agent("a" + shard).node, shard);
+            }
+        }
+    }
+
+    SimClusterAgent agent(String member) {
+        return Objects.requireNonNull(agents.get(member), member);
+    }
+
+    /** Runs the simulation, and throws {@link InvariantChecker.Violation} at the first violation. */
+    void run() {
+        world.start();
+        nodes.forEach(SimClusterNode::start);
+        agents.values().forEach(SimClusterAgent::start);
+        write();
+        awaitWrites("after the adoption");
+        runUntil(() -> false, 2 * SECOND);
+
+        isolate(host -> "s1".equals(world.sites.get(host)));
+        runUntil(() -> false, 2 * SECOND);
+        awaitWrites("after the site with most primaries was cut off");
+        world.network.heal();
+
+        injecting = true;
+        for (int i = 0; i < FAULTS; i++) {
+            injectFault();
+            runUntil(() -> false, random.millis(10, 5_000));
+        }
+        injecting = false;
+        world.network.heal();
+        runUntil(() -> false, 9 * SECOND);
+        awaitWrites("after all faults have healed");
+    }
+
+    private void injectFault() {
+        SimClusterNode node = nodes.get(random.nextInt(nodes.size()));
+        String site = world.sites.get(node.name);
+        switch (random.nextInt(10)) {
+            case 0, 1 -> {
+                world.network.heal();
+                isolate(host -> Objects.equals(site, world.sites.get(host)));
+            }
+            case 2 -> isolate(node.name::equals);
+            case 3 -> {
+                // The masters' majority and Redis Cluster's may then be on different sides.
+                world.network.heal();
+                isolate(host -> random.percent(50));
+            }
+            case 4 -> world.network.heal();
+            case 5 ->
+                nodes.stream()
+                        .filter(other -> other.isPrimary() && random.percent(50))
+                        .forEach(this::kill);
+            case 6 -> {
+                node.freeze();
+                world.eventQueue.schedule(random.millis(100, 6_000), node::thaw);
+            }
+            case 7 -> {
+                SimClusterAgent agent = agent(node.name);
+                if (agent.isUp()) {
+                    agent.crash();
+                    world.eventQueue.schedule(random.millis(100, 6_000), agent::start);
+                }
+            }
+            case 8 -> {
+                SimMaster leader = world.leader();
+                if (leader != null) {
+                    leader.stop("crash");
+                    world.eventQueue.schedule(random.millis(100, 4_000), leader::start);
+                }
+            }
+            default -> world.command(new AdminCommand.Switchover(node.shard, null, 0, 0, "operator", "test"));
+        }
+    }
+
+    /** Cuts the matching hosts off from all others. */
+    private void isolate(Predicate<String> matches) {
+        List<String> inside = world.sites.keySet().stream().filter(matches).toList();
+        world.eventQueue.log("partition: " + inside);
+        for (String host : inside) {
+            for (String other : world.sites.keySet()) {
+                if (!inside.contains(other)) {
+                    world.network.cut(host, other, true);
+                    world.network.cut(other, host, true);
+                }
+            }
+        }
+    }
+
+    /** Kills a node, which its service manager restarts. */
+    void kill(SimClusterNode node) {
+        if (node.isUp()) {
+            world.eventQueue.log("node " + node.name + " is killed");
+            node.markExited();
+            world.eventQueue.schedule(random.millis(100, 8_000), node::start);
+        }
+    }
+
+    /** Often hides an election's outcome, before the winner has announced it. */
+    void onElected(SimClusterNode node) {
+        if (injecting && random.percent(30)) {
+            if (random.percent(50)) {
+                kill(node);
+            } else {
+                isolate(node.name::equals);
+            }
+        }
+    }
+
+    /** Checks that the logged primary loses its slots only to the logged candidate. It would discard its acknowledged writes. */
+    void onDemoted(SimClusterNode node, SimClusterNode claimant) {
+        Group group = world.invariants.latestState().group(node.shard);
+        if (group != null
+                && group.primary().equals(node.name)
+                && !(group.phase() instanceof Phase.Electing electing
+                        && electing.candidate().equals(claimant.name))) {
+            throw world.invariants.violation(STALE_CLAIM, node.name + " has lost its slots to " + claimant.name);
+        }
+    }
+
+    /** Clients write to every node. Only the logged primary may acknowledge, and not once its successor's election has begun. */
+    private void write() {
+        world.eventQueue.schedule(random.millis(10, 40), this::write);
+        for (SimClusterNode node : nodes) {
+            if (!node.write()) {
+                continue;
+            }
+            Group group = world.invariants.latestState().group(node.shard);
+            if (group == null || !group.primary().equals(node.name) || group.phase() instanceof Phase.Electing) {
+                throw world.invariants.violation("1 single writer", node.name + " accepts writes but was replaced");
+            }
+            world.ackedWrites++;
+            writtenShards.add(node.shard);
+        }
+    }
+
+    private void awaitWrites(String when) {
+        writtenShards.clear();
+        if (!runUntil(() -> writtenShards.size() == shards, 60 * SECOND)) {
+            List<String> stalled = nodes.stream()
+                    .map(node -> node.shard)
+                    .distinct()
+                    .filter(shard -> !writtenShards.contains(shard))
+                    .map(shard -> shard + ": " + world.explain(shard))
+                    .toList();
+            throw world.invariants.violation("progress", "no writes " + when + " in " + stalled);
+        }
+    }
+
+    private boolean runUntil(BooleanSupplier condition, long timeoutNanos) {
+        long endNanos = world.eventQueue.now() + timeoutNanos;
+        while (!condition.getAsBoolean()) {
+            if (!world.eventQueue.step(endNanos)) {
+                return false;
+            }
+        }
+        return true;
+    }
+}
