@@ -9,6 +9,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -200,7 +201,7 @@ class ServerWatchdogTest {
         WatchdogReporter reporter = new WatchdogReporter(ServiceManager.none(), client, other.timing(), status -> {});
         client.start();
         Eventually.await("the agent reports a problem", Duration.ofMinutes(1)).until(() -> reporter.problem() != null);
-        assertThat(reporter.problem().message()).contains("has other settings");
+        assertThat(Objects.requireNonNull(reporter.problem()).message()).contains("has other settings");
         assertThat(reporter.status()).isEqualTo(WatchdogStatus.NONE);
         client.close(true);
     }
