@@ -35,6 +35,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
 import org.haarbiter.common.settings.Timing;
@@ -139,6 +140,10 @@ public final class AgentNode implements AutoCloseable {
         this.watchdog = watchdog;
         this.epochFile = new EpochFile(stateDirectory);
         this.storedStamp = epochFile.read();
+        PositionKind kind = engine.capabilities().positionKind();
+        if (kind.electsPrimary()) {
+            epochFile.pinLeases(kind.usesLeases());
+        }
         this.stateProbe = new StateDirectoryProbe(
                 stateDirectory, StateDirectoryProbe::writeFile, StateDirectoryProbe.INTERVAL, Ticker.SYSTEM);
         if (storedStamp.epoch() > 0) {

@@ -13,6 +13,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.ServerChange.Purpose;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.commands.AddressCommands;
 import org.haarbiter.master.core.commands.CommandTable;
 import org.haarbiter.master.core.commands.CommandValidator;
@@ -164,10 +165,15 @@ public final class Arbiter {
                 ? tracker.recordHeartbeat(heartbeat, arrivedNanos, liveness.listeningSinceNanos())
                 : Problem.warning(
                                 ProblemCode.ENGINE_MISMATCH,
-                                "The member's engine is " + report.engine() + ", but that of group " + group.name()
-                                        + " is " + group.engine() + ".",
+                                "The member's engine is " + describeEngine(report.engine(), report.positionKind())
+                                        + ", but that of group " + group.name() + " is "
+                                        + describeEngine(group.engine(), group.positionKind()) + ".",
                                 "Correct 'group' or 'engine' in its agent's settings.")
                         .withSubject(report.member());
+    }
+
+    private static String describeEngine(String engine, PositionKind kind) {
+        return kind.electsPrimary() ? engine + " (server.leases: " + kind.usesLeases() + ")" : engine;
     }
 
     /**
