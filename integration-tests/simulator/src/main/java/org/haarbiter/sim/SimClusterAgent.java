@@ -31,6 +31,7 @@ final class SimClusterAgent extends SimAgentProcess {
     private EpochStamp storedStamp = EpochStamp.NONE;
     private long nextHeartbeatNanos;
     private long requestedEpoch;
+    private long requestedNanos;
 
     SimClusterAgent(SimClusterNode node, String site, ShardSimulation simulation, SeededRandom random) {
         super(node.shard, node.name, node.eventQueue, random);
@@ -133,8 +134,11 @@ final class SimClusterAgent extends SimAgentProcess {
         if (step instanceof Step.Promote) {
             node.fenced = false;
         } else if (step instanceof Step.Elect elect
-                && (requestedEpoch != step.epoch() || elect.role() == TargetRole.TAKE_OVER)) {
+                && (requestedEpoch != step.epoch()
+                        || clock() - requestedNanos > SimClusterNode.ELECTION_NANOS
+                        || elect.role() == TargetRole.TAKE_OVER)) {
             requestedEpoch = step.epoch();
+            requestedNanos = clock();
             node.failover(elect.role());
         }
         return null;

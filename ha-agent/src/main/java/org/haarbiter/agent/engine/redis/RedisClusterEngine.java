@@ -33,6 +33,9 @@ public final class RedisClusterEngine implements Engine {
     /** A seal gives up after this time, so that it does not delay a takeover. The core repeats it. */
     private static final long SEAL_NANOS = 100_000_000;
 
+    /** Redis Cluster abandons a requested election after this time. With leases it starts none itself, so the request is repeated. */
+    private static final long ELECTION_NANOS = 5_000_000_000L;
+
     /** The timeout of one attempt to fence, including a login. */
     private static final long FENCE_NANOS = 150_000_000;
 
@@ -51,6 +54,9 @@ public final class RedisClusterEngine implements Engine {
 
     /** The group's epoch at the last {@code CLUSTER FAILOVER}. Confined to the command thread. */
     private long requestedEpoch;
+
+    /** When that request was sent. Confined to the command thread. */
+    private long requestedNanos;
 
     /**
      * Starts monitoring; the server need not be running yet.
@@ -112,7 +118,8 @@ public final class RedisClusterEngine implements Engine {
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerInfo info = replication(deadline);
         // A second request would restart the election, and pause the primary's clients again.
-        if (!info.primary() && (requestedEpoch != epoch || role == TargetRole.TAKE_OVER)) {
+        boolean retry = leases && System.nanoTime() - requestedNanos > ELECTION_NANOS;
+        if (!info.primary() && (requestedEpoch != epoch || retry || role == TargetRole.TAKE_OVER)) {
             if (!primary.equals(info.source())) {
                 throw new EngineException(
                         "no election: the server replicates from " + info.source() + ", not from " + primary);
@@ -124,6 +131,7 @@ public final class RedisClusterEngine implements Engine {
                 throw new EngineException("no election: the lease has expired");
             }
             requestedEpoch = epoch;
+            requestedNanos = System.nanoTime();
             run(deadline, failoverCommand(role));
         }
 

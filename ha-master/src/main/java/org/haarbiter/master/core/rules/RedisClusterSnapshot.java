@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -147,11 +148,25 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
                 return primary + " of group '" + other.name() + "' is unreachable and may accept writes: "
                         + OldPrimaryFenceCheck.mayBeWritableReason(other);
             }
-            String migration = ShardRules.migrationBlocker(other);
-            if (migration != null) {
-                return migration;
+            String blocker = primaryBlocker(other);
+            if (blocker != null) {
+                return blocker;
             }
         }
-        return ShardRules.migrationBlocker(own);
+        return primaryBlocker(own);
+    }
+
+    /** Why the last report of a shard's primary rules out a takeover; null if it does not. */
+    private static @Nullable String primaryBlocker(GroupSnapshot shard) {
+        String primary = shard.adopted().primary();
+        ReceivedReport lastReport = shard.reportOf(primary);
+        if (lastReport == null) {
+            return primary + " has not reported to this master, so it may have been migrating a slot";
+        }
+        // For example, it would not restart fenced.
+        List<Problem> blockers = lastReport.report().eligibility().blockers();
+        return blockers.isEmpty()
+                ? ShardRules.migrationBlocker(shard)
+                : primary + " has last reported a problem: " + blockers.get(0).message();
     }
 }

@@ -116,7 +116,10 @@ public final class ShardRules {
 
         // A switchover replaces a working primary, and a takeover one that has lost its majority.
         TargetRole role = electionRole(group.phase());
-        if (samePrimary && (role == TargetRole.ELECT || (role == TargetRole.TAKE_OVER && !report.writable()))) {
+        boolean named = group.phase() instanceof Phase.Sealing sealing
+                && group.primary().equals(sealing.target());
+        if (samePrimary
+                && (role == TargetRole.ELECT || (role == TargetRole.TAKE_OVER && !report.writable() && !named))) {
             return new Skip(message);
         }
         if (isLeased(snapshot)) {
@@ -267,17 +270,40 @@ public final class ShardRules {
 
         String cause =
                 "Redis Cluster has not promoted " + candidate + " within " + Phase.Electing.TIMEOUT_MILLIS + " ms";
-        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
-        if (electing.role() == TargetRole.ELECT
-                && primary != null
-                && snapshot.isInState(ServerState.RUNNING, primary.report().member())
-                && !lastReport.received().covers(primary.received())) {
-            return new Block(
-                    cause + ", and it is missing writes of " + primary.report().member(), takeover(snapshot));
+        String blocker = escalationBlocker(snapshot, electing, lastReport);
+        if (blocker != null || electing.role() == TargetRole.TAKE_OVER) {
+            return new Block(blocker == null ? cause : cause + ", and " + blocker, takeover(snapshot));
         }
-        return electing.role() == TargetRole.TAKE_OVER
-                ? new Block(cause, takeover(snapshot))
-                : startTakeover(snapshot, candidate, cause);
+        Verdict takeover = startTakeover(snapshot, candidate, cause);
+        // The old primary may have failed, and only a forced election works without it.
+        return takeover instanceof Block && electing.role() == TargetRole.ELECT
+                ? startElection(
+                        snapshot,
+                        candidate,
+                        TargetRole.ELECT_FORCED,
+                        "CLUSTER FAILOVER FORCE on " + candidate + ": " + cause)
+                : takeover;
+    }
+
+    /** Why the candidate of a failed election must not be promoted by stronger means; null if it may. */
+    private static @Nullable String escalationBlocker(
+            GroupSnapshot snapshot, Phase.Electing electing, ReceivedReport candidate) {
+        List<Problem> blockers = candidate.report().eligibility().blockers();
+        if (!blockers.isEmpty()) {
+            return "it cannot be promoted: " + blockers.get(0).text();
+        }
+        for (ReceivedReport other : snapshot.reports().values()) {
+            if (isReplicaOfPrimary(snapshot, other) && !candidate.received().covers(other.received())) {
+                return "it is missing writes of " + other.report().member();
+            }
+        }
+        String primary = snapshot.adopted().primary();
+        ReceivedReport fenced = snapshot.reportOf(primary);
+        boolean lossless = fenced != null
+                && !fenced.report().writable()
+                && !fenced.received().isEmpty()
+                && candidate.received().covers(fenced.received());
+        return electing.role() != TargetRole.ELECT || lossless ? null : "it may be missing writes of " + primary;
     }
 
     private static Verdict startTakeover(GroupSnapshot snapshot, String candidate, String cause) {
