@@ -2,6 +2,11 @@ package org.haarbiter.agent.engine.redis;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.engine.Engine;
@@ -14,13 +19,15 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
-import org.haarbiter.agent.engine.probe.WritabilityTracker;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.os.DaemonThreads;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The engine for a node of Redis Cluster 7.0 or newer. A group is one shard. Redis Cluster decides which node is the primary, so the agent's
@@ -28,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  * is {@code CLUSTER FAILOVER}.
  */
 public final class RedisClusterEngine implements Engine {
+    private static final Logger LOG = LoggerFactory.getLogger(RedisClusterEngine.class);
+
     private static final long POLL_NANOS = 1_000_000;
 
     /** A seal gives up after this time, so that it does not delay a takeover. The core repeats it. */
@@ -36,8 +45,7 @@ public final class RedisClusterEngine implements Engine {
     /** Redis Cluster abandons a requested election after this time. With leases it starts none itself, so the request is repeated. */
     private static final long ELECTION_NANOS = 5_000_000_000L;
 
-    /** The timeout of one attempt to fence, including a login. */
-    private static final long FENCE_NANOS = 150_000_000;
+    private static final long KEEP_ALIVE_NANOS = 1_000_000_000;
 
     private final RedisSettings settings;
     private final boolean leases;
@@ -51,6 +59,11 @@ public final class RedisClusterEngine implements Engine {
     private final ReconnectingRedisConnection fenceConnection;
 
     private final RedisClusterProbe probe;
+    private final RedisFence fence;
+
+    /** Starts no thread without leases. */
+    private final ScheduledExecutorService keepAliveExecutor =
+            Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("redis-keep-alive"));
 
     /** The group's epoch at the last {@code CLUSTER FAILOVER}. Confined to the command thread. */
     private long requestedEpoch;
@@ -77,6 +90,28 @@ public final class RedisClusterEngine implements Engine {
         this.exitHandler =
                 new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
         this.probe = new RedisClusterProbe(settings, connections, exitHandler, leases ? new RedisClusterFence() : null);
+        this.fence = new RedisFence(connections, probe.monitor(), exitHandler, fenceConnection);
+        if (leases) {
+            Future<?> unused = keepAliveExecutor.scheduleWithFixedDelay(
+                    this::keepConnectionsOpen, KEEP_ALIVE_NANOS, KEEP_ALIVE_NANOS, TimeUnit.NANOSECONDS);
+        }
+    }
+
+    /** A node at {@code maxclients} accepts no new connection, so it could be neither fenced nor promoted. */
+    private void keepConnectionsOpen() {
+        RedisProcess server = probe.monitor().server();
+        if (server == null || probe.monitor().lastRunning(server.instance()) == null) {
+            return;
+        }
+        try {
+            fenceConnection.keepAlive(server, System.nanoTime() + KEEP_ALIVE_NANOS);
+            commandConnection.keepAlive(server, System.nanoTime() + KEEP_ALIVE_NANOS);
+        } catch (RedisException e) {
+            // The probe reports an unresponsive server.
+            LOG.debug("keeping connections open: {}", e.getMessage());
+        } catch (RuntimeException e) {
+            LOG.error("keeping connections open failed", e);
+        }
     }
 
     @Override
@@ -166,26 +201,17 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
-        RedisProcess target = probe.monitor().requireKnown("fencing");
-        WritabilityTracker writability = probe.monitor().writability();
-        int generation = writability.generation();
-        String reason;
-        do {
-            if (target.process().pollExit() != null) {
-                return;
-            }
-            try {
-                fenceConnection.run(target, System.nanoTime() + FENCE_NANOS, RedisClusterFence.FENCE);
-                writability.markFenced(generation);
-                connections.changeLog().flush();
-                return;
-            } catch (RedisException e) {
-                reason = String.valueOf(e.getMessage());
-                LockSupport.parkNanos(5 * POLL_NANOS);
-            }
-        } while (gracePeriod.remainingNanos() > 0);
-        writability.throwIfFenced(reason);
-        exitHandler.kill(target.process(), reason);
+        fence.run(this::requireUnreachableReplicaCount, demoted -> {}, gracePeriod);
+    }
+
+    /** Returns false: the node keeps its role, and its clients their connections. */
+    private boolean requireUnreachableReplicaCount(RedisProcess target, long deadlineNanos, GracePeriod gracePeriod)
+            throws RedisException {
+        List<String[]> commands = List.<String[]>of(RedisClusterFence.FENCE);
+        RedisConnection.check(fenceConnection
+                .withConnection(target, deadlineNanos, conn -> conn.exchange(deadlineNanos, gracePeriod, commands))
+                .get(0));
+        return false;
     }
 
     @Override
@@ -239,6 +265,7 @@ public final class RedisClusterEngine implements Engine {
 
     @Override
     public void close() {
+        keepAliveExecutor.shutdownNow();
         exitHandler.close();
         commandConnection.close();
         fenceConnection.close();

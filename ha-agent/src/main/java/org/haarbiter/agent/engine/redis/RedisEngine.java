@@ -215,12 +215,7 @@ public final class RedisEngine implements Engine {
 
     @Override
     public void fence(Duration timeout, GracePeriod gracePeriod) throws EngineException {
-        try {
-            operations.fence(gracePeriod);
-        } finally {
-            // A fence may be the last thing that this process does.
-            connections.changeLog().flush();
-        }
+        operations.fence(gracePeriod);
     }
 
     @Override

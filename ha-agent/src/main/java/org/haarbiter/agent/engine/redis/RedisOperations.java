@@ -30,23 +30,14 @@ final class RedisOperations {
     static final String[] STOP_REPLICATION = {"REPLICAOF", "127.0.0.1", "1"};
     private static final String[] UNPAUSE = {"CLIENT", "UNPAUSE"};
 
-    private static final long FENCE_LOGIN_NANOS = 100_000_000;
-    private static final long FENCE_TIMEOUT_NANOS = 50_000_000;
     /** Disconnecting 9,000 clients took 190 ms of server time. No client can write meanwhile. */
     private static final long DISCONNECT_TIMEOUT_NANOS = 1_000_000_000;
-    /**
-     * The response timeout for a read-only server. It may be busy with the agent's or other clients' commands, and is
-     * harmless.
-     */
-    private static final long READ_ONLY_TIMEOUT_NANOS = 1_000_000_000;
 
     /** The wait for a name that has never been resolved. The step is retried, and a seal may be queued behind it. */
     private static final long LOOKUP_TIMEOUT_NANOS = 200_000_000;
 
     private static final long UNDO_TIMEOUT_NANOS = 1_500_000_000;
     private static final long POLL_NANOS = 500_000;
-    /** The delay before a rejected fence is retried. */
-    private static final long FENCE_RETRY_NANOS = 5_000_000;
     /**
      * The delay before a replica reconnects to its source. A handshake took 3 to 60 ms on a host with all CPUs busy.
      */
@@ -70,6 +61,7 @@ final class RedisOperations {
     private final ConnectionReset connectionReset;
     private final ReconnectingRedisConnection commandConnection;
     private final ReconnectingRedisConnection fenceConnection;
+    private final RedisFence fence;
 
     /** The number of forced reconnects to the current source. Confined to the command thread. */
     private int reconnects = MAX_RECONNECTS;
@@ -95,6 +87,7 @@ final class RedisOperations {
         this.connectionReset = connectionReset;
         this.commandConnection = commandConnection;
         this.fenceConnection = fenceConnection;
+        this.fence = new RedisFence(connections, monitor, exitHandler, fenceConnection);
     }
 
     /** The server's state as read by a command. */
@@ -133,14 +126,7 @@ final class RedisOperations {
     }
 
     void fence(GracePeriod gracePeriod) throws EngineException {
-        RedisProcess target = monitor.requireKnown("fencing");
-        if (target.process().pollExit() != null) {
-            return;
-        }
-        Object unused = withRaisedPriority(target, () -> {
-            fenceOrKill(target, gracePeriod);
-            return null;
-        });
+        fence.run(this::demote, target -> disconnectAllClients(fenceConnection, target), gracePeriod);
     }
 
     private interface Action {
@@ -148,84 +134,16 @@ final class RedisOperations {
         Observation run() throws EngineException;
     }
 
-    /**
-     * Runs the action with the server's CPU priority above the agents', which normally take precedence. A server must
-     * not wait behind them while it may be killed for a timeout, or while clients are waiting.
-     */
     private @Nullable Observation withRaisedPriority(RedisProcess server, Action action) throws EngineException {
-        Runnable restorePriority = server.process().boostPriority();
+        Runnable restorePriority = RedisFence.raisePriority(server, connections);
         try {
             return action.run();
         } finally {
             restorePriority.run();
-            connections
-                    .changeLog()
-                    .add("raised its CPU priority for the duration of the step, if CAP_SYS_NICE allows it");
         }
     }
 
-    private void fenceOrKill(RedisProcess target, GracePeriod gracePeriod) throws EngineException {
-        String reason;
-        int generation = writability.generation();
-        GracePeriod whileAlive = () -> target.process().pollExit() == null ? gracePeriod.remainingNanos() : 0;
-        do {
-            try {
-                // The connection is usually open. If this process has just started, the login time must not count
-                // against the server's fence timeout.
-                fenceConnection.prepare(target, System.nanoTime() + FENCE_LOGIN_NANOS);
-                boolean wasPrimary = stopWritesWithRetry(target, whileAlive);
-                writability.markFenced(generation);
-                if (wasPrimary) {
-                    disconnectAllClients(fenceConnection, target);
-                }
-                return;
-            } catch (RedisException e) {
-                if (target.process().pollExit() != null) {
-                    exitHandler.recheck();
-                    return;
-                }
-                reason = String.valueOf(e.getMessage());
-                if (e.kind() != RedisException.Kind.NO_RESPONSE) {
-                    LockSupport.parkNanos(FENCE_RETRY_NANOS);
-                }
-            }
-        } while (gracePeriod.remainingNanos() > 0);
-        writability.throwIfFenced(reason);
-        exitHandler.kill(target.process(), reason);
-    }
-
-    /**
-     * Stops writes, with a longer timeout for a server that is already read-only. Its response may be queued behind the
-     * agent's own client disconnects.
-     */
-    private boolean stopWritesWithRetry(RedisProcess target, GracePeriod gracePeriod) throws RedisException {
-        try {
-            return stopWrites(target, System.nanoTime() + FENCE_TIMEOUT_NANOS, gracePeriod);
-        } catch (RedisException e) {
-            if (e.kind() != RedisException.Kind.NO_RESPONSE || !writability.isFenced()) {
-                throw e;
-            }
-            return stopWrites(target, System.nanoTime() + READ_ONLY_TIMEOUT_NANOS, gracePeriod);
-        }
-    }
-
-    /**
-     * Makes the server reject writes, first killing any script that blocks it.
-     *
-     * @return true if the server was a primary
-     */
-    private boolean stopWrites(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
-        try {
-            return demote(target, deadline, gracePeriod);
-        } catch (RedisException e) {
-            if (!e.hasCode("BUSY")) {
-                throw e;
-            }
-            killScript(fenceConnection, target, e, deadline);
-            return demote(target, deadline, gracePeriod);
-        }
-    }
-
+    /** Makes the server a read-only replica. Returns true if it was a primary. */
     private boolean demote(RedisProcess target, long deadline, GracePeriod gracePeriod) throws RedisException {
         long start = System.nanoTime();
         List<String[]> commands = List.of(
@@ -247,36 +165,6 @@ final class RedisOperations {
         }
         LOG.info("disabled writes in {} us", (System.nanoTime() - start) / 1_000);
         return primary;
-    }
-
-    /**
-     * Kills a script that is blocking the server.
-     *
-     * @throws RedisException if the script cannot be killed because it has written
-     */
-    private static void killScript(
-            ReconnectingRedisConnection connection, RedisProcess target, RedisException busy, long deadline)
-            throws RedisException {
-        String kind = String.valueOf(busy.getMessage()).contains("FUNCTION KILL") ? "FUNCTION" : "SCRIPT";
-        LOG.warn("killing a client's script: {}", busy.getMessage());
-        Object reply = connection
-                .exchange(target, deadline, new String[] {kind, "KILL"})
-                .get(0);
-        if (!RedisConnection.text(reply).startsWith("NOTBUSY")) {
-            RedisConnection.check(reply);
-        }
-        while (true) {
-            Object response = connection
-                    .exchange(target, deadline, new String[] {"INFO", "replication"})
-                    .get(0);
-            if (!RedisConnection.text(response).startsWith("BUSY")) {
-                return;
-            }
-            if (System.nanoTime() - deadline > 0) {
-                throw RedisException.noResponse("a script is still running after the command to kill it");
-            }
-            LockSupport.parkNanos(POLL_NANOS);
-        }
     }
 
     /**
@@ -329,7 +217,7 @@ final class RedisOperations {
                 if (!e.hasCode("BUSY")) {
                     throw e;
                 }
-                killScript(commandConnection, server, e, deadline);
+                RedisFence.killScript(commandConnection, server, e, deadline);
                 return stopReplication(server, deadline);
             }
         } catch (RedisException e) {

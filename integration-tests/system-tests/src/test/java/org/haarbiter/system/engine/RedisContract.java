@@ -289,8 +289,7 @@ abstract class RedisContract extends EngineContract<RedisServer> {
         return runBusyScript(server, 3_000, false);
     }
 
-    private static AutoCloseable runBusyScript(RedisServer server, int millis, boolean writes)
-            throws InterruptedException {
+    static AutoCloseable runBusyScript(RedisServer server, int millis, boolean writes) throws InterruptedException {
         String text = (writes ? "redis.call('SADD', 'writes', '424242') " : "")
                 + "local began = redis.call('TIME') "
                 + "local function passed() local now = redis.call('TIME') "

@@ -114,10 +114,10 @@ class RedisClusterLeasesIT {
             RedisServer node = writer.node;
             String agent = "user " + TestAccount.AGENT.user() + " on >" + TestAccount.AGENT.password() + " "
                     + RedisServer.CLUSTER_AGENT_ACL;
-            node.changeSetting(agent, agent + " +config|set");
+            node.changeSetting(agent, agent + " " + RedisServer.CLUSTER_LEASES_ACL);
             node.addSetting("min-replicas-to-write 99\ncluster-replica-no-failover yes");
             try (Jedis root = node.connect(TestAccount.ROOT)) {
-                root.aclSetUser(TestAccount.AGENT.user(), "+config|set");
+                root.aclSetUser(TestAccount.AGENT.user(), RedisServer.CLUSTER_LEASES_ACL.split(" ", -1));
                 root.configSet("cluster-replica-no-failover", "yes");
             }
         }
