@@ -3,6 +3,7 @@ package org.haarbiter.agent.engine.redis;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
@@ -65,6 +66,9 @@ public final class RedisClusterEngine implements Engine {
     private final ScheduledExecutorService keepAliveExecutor =
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("redis-keep-alive"));
 
+    /** Does all file I/O, so that a hung disk delays no probe or command. Starts no thread without leases. */
+    private final ExecutorService diskExecutor = Executors.newSingleThreadExecutor(DaemonThreads.factory("redis-disk"));
+
     /** The group's epoch at the last {@code CLUSTER FAILOVER}. Confined to the command thread. */
     private long requestedEpoch;
 
@@ -89,7 +93,8 @@ public final class RedisClusterEngine implements Engine {
         this.connectionReset = new ConnectionReset(settings.address());
         this.exitHandler =
                 new ExitHandler(settings.address(), settings.timeouts().processPollIntervalMillis(), connectionReset);
-        this.probe = new RedisClusterProbe(settings, connections, exitHandler, leases ? new RedisClusterFence() : null);
+        this.probe = new RedisClusterProbe(
+                settings, connections, exitHandler, leases ? new RedisClusterFence(diskExecutor) : null);
         this.fence = new RedisFence(connections, probe.monitor(), exitHandler, fenceConnection);
         if (leases) {
             Future<?> unused = keepAliveExecutor.scheduleWithFixedDelay(
@@ -266,6 +271,7 @@ public final class RedisClusterEngine implements Engine {
     @Override
     public void close() {
         keepAliveExecutor.shutdownNow();
+        diskExecutor.shutdown();
         exitHandler.close();
         commandConnection.close();
         fenceConnection.close();

@@ -5,6 +5,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import org.haarbiter.common.model.Problem;
 import org.haarbiter.common.model.ProblemCode;
 import org.jspecify.annotations.Nullable;
@@ -28,8 +30,18 @@ final class RedisClusterFence {
 
     private static final long FILE_CHECK_INTERVAL_NANOS = 1_000_000_000;
 
-    private long nextFileCheckNanos = System.nanoTime();
-    private @Nullable Problem fileProblem;
+    /** The problem of a configuration file; null if it has none. */
+    private record FileCheck(String file, @Nullable Problem problem) {}
+
+    private final Executor diskExecutor;
+    private long nextFileCheckNanos;
+    private @Nullable CompletableFuture<FileCheck> runningCheck;
+    private @Nullable FileCheck lastCheck;
+
+    /** The executor reads the file. On the probe thread, a hung disk would look like a hung server. */
+    RedisClusterFence(Executor diskExecutor) {
+        this.diskExecutor = diskExecutor;
+    }
 
     /** True if a node with these live settings rejects writes. */
     static boolean isFenced(Map<String, String> config) {
@@ -44,12 +56,8 @@ final class RedisClusterFence {
      * @param config the live settings
      */
     List<Problem> blockers(String file, Map<String, String> config, long nowNanos) {
-        if (nowNanos - nextFileCheckNanos >= 0) {
-            nextFileCheckNanos = nowNanos + FILE_CHECK_INTERVAL_NANOS;
-            fileProblem = checkFile(file);
-        }
-
         List<Problem> blockers = new ArrayList<>();
+        Problem fileProblem = fileProblem(file, nowNanos);
         if (fileProblem != null) {
             blockers.add(fileProblem);
         }
@@ -60,6 +68,27 @@ final class RedisClusterFence {
                     "Run CONFIG SET cluster-replica-no-failover yes."));
         }
         return blockers;
+    }
+
+    /** The result of the last completed check. Starts the next one if it is due, and never waits for it. */
+    private @Nullable Problem fileProblem(String file, long nowNanos) {
+        CompletableFuture<FileCheck> running = runningCheck;
+        if (running != null && running.isDone()) {
+            runningCheck = null;
+            lastCheck = running.join();
+        }
+
+        FileCheck check = lastCheck != null && lastCheck.file().equals(file) ? lastCheck : null;
+        if (runningCheck == null && (check == null || nowNanos - nextFileCheckNanos >= 0)) {
+            nextFileCheckNanos = nowNanos + FILE_CHECK_INTERVAL_NANOS;
+            runningCheck = CompletableFuture.supplyAsync(() -> new FileCheck(file, checkFile(file)), diskExecutor);
+        }
+        return check != null
+                ? check.problem()
+                : Problem.warning(
+                        ProblemCode.REDIS_CONFIG_UNREADABLE,
+                        "The agent has not read the server's configuration file yet, so it cannot verify that the node starts fenced.",
+                        "If this persists, check the disk that holds the file.");
     }
 
     private static @Nullable Problem checkFile(String file) {

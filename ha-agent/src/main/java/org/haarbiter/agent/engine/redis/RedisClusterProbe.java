@@ -1,7 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -48,13 +47,13 @@ final class RedisClusterProbe extends RedisServerProbe {
             RedisConnections connections,
             ExitHandler exitHandler,
             @Nullable RedisClusterFence fence) {
-        super(settings, connections, exitHandler, commands(settings.agent().user()));
+        super(settings, connections, exitHandler, commands(settings.agent().user(), fence != null));
         this.settings = settings;
         this.fence = fence;
     }
 
-    private static List<String[]> commands(String user) {
-        return List.of(
+    private static List<String[]> commands(String user, boolean leases) {
+        List<String[]> commands = new ArrayList<>(List.of(
                 ServerInfo.COMMAND,
                 new String[] {"CLUSTER", "INFO"},
                 new String[] {"CLUSTER", "NODES"},
@@ -68,8 +67,11 @@ final class RedisClusterProbe extends RedisServerProbe {
                     "min-replicas-to-write",
                     "min-replicas-max-lag"
                 },
-                new String[] {"ACL", "DRYRUN", user, "CLUSTER", "FAILOVER"},
-                new String[] {"ACL", "DRYRUN", user, "CONFIG", "SET", "min-replicas-to-write", "0"});
+                new String[] {"ACL", "DRYRUN", user, "CLUSTER", "FAILOVER"}));
+        if (leases) {
+            commands.add(new String[] {"ACL", "DRYRUN", user, "CONFIG", "SET", "min-replicas-to-write", "0"});
+        }
+        return commands;
     }
 
     @Override
@@ -96,7 +98,8 @@ final class RedisClusterProbe extends RedisServerProbe {
         }
         for (int i = 1; i < responses.size(); i++) {
             if (responses.get(i) instanceof JedisDataException error) {
-                String[] command = commands(settings.agent().user()).get(i);
+                String[] command =
+                        commands(settings.agent().user(), fence != null).get(i);
                 Problem rejection = AclRequirements.rejectionProblem(
                         command[0],
                         command[1],
@@ -120,11 +123,7 @@ final class RedisClusterProbe extends RedisServerProbe {
         ShardStatus shard = ClusterNodes.parse(
                 RedisConnection.text(responses.get(2)),
                 currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0);
-        Map<String, String> config = new HashMap<>();
-        List<?> pairs = (List<?>) responses.get(3);
-        for (int i = 0; i + 1 < pairs.size(); i += 2) {
-            config.put(RedisConnection.text(pairs.get(i)), RedisConnection.text(pairs.get(i + 1)));
-        }
+        Map<String, String> config = LiveSettings.toMap(responses.get(3));
 
         List<Problem> blockers = blockers(info, config, now);
         if (!RedisConnection.text(responses.get(4)).equals("OK")) {
