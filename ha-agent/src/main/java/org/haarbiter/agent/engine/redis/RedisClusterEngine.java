@@ -20,6 +20,7 @@ import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
+import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
@@ -62,6 +63,9 @@ public final class RedisClusterEngine implements Engine {
     private final RedisClusterProbe probe;
     private final RedisFence fence;
 
+    /** Null without leases, because the agent then changes no setting. */
+    private final @Nullable RedisClusterPreparer preparer;
+
     /** Starts no thread without leases. */
     private final ScheduledExecutorService keepAliveExecutor =
             Executors.newSingleThreadScheduledExecutor(DaemonThreads.factory("redis-keep-alive"));
@@ -96,6 +100,7 @@ public final class RedisClusterEngine implements Engine {
         this.probe = new RedisClusterProbe(
                 settings, connections, exitHandler, leases ? new RedisClusterFence(diskExecutor) : null);
         this.fence = new RedisFence(connections, probe.monitor(), exitHandler, fenceConnection);
+        this.preparer = leases ? new RedisClusterPreparer(settings, connections, diskExecutor) : null;
         if (leases) {
             Future<?> unused = keepAliveExecutor.scheduleWithFixedDelay(
                     this::keepConnectionsOpen, KEEP_ALIVE_NANOS, KEEP_ALIVE_NANOS, TimeUnit.NANOSECONDS);
@@ -134,6 +139,19 @@ public final class RedisClusterEngine implements Engine {
     @Override
     public void onExit(ExitListener listener) {
         exitHandler.onExit(listener);
+    }
+
+    /** The agent calls this before the first fence or promotion, so the last probe has the operator's values. */
+    @Override
+    public void markAdopted() {
+        if (preparer != null) {
+            preparer.recordOriginals(probe.latestConfig());
+        }
+    }
+
+    @Override
+    public @Nullable ServerPreparer preparer() {
+        return preparer;
     }
 
     @Override

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * the node also starts that way. Instances are confined to the probe thread.
  */
 final class RedisClusterFence {
-    private static final String UNREACHABLE_COUNT = "99";
+    static final String UNREACHABLE_COUNT = "99";
 
     /** Makes a primary reject writes. A lag of 0 would disable the replica count. */
     static final String[] FENCE = {

@@ -37,6 +37,7 @@ final class RedisClusterProbe extends RedisServerProbe {
     /** Null without leases. */
     private final @Nullable RedisClusterFence fence;
 
+    private volatile Map<String, String> latestConfig = Map.of();
     private boolean wasReplica;
 
     /** When this process was last seen to change from a replica to a primary; null for never. */
@@ -72,6 +73,11 @@ final class RedisClusterProbe extends RedisServerProbe {
             commands.add(new String[] {"ACL", "DRYRUN", user, "CONFIG", "SET", "min-replicas-to-write", "0"});
         }
         return commands;
+    }
+
+    /** The live settings at the last successful probe; empty before the first. Thread-safe. */
+    Map<String, String> latestConfig() {
+        return latestConfig;
     }
 
     @Override
@@ -124,6 +130,7 @@ final class RedisClusterProbe extends RedisServerProbe {
                 RedisConnection.text(responses.get(2)),
                 currentEpoch.find() ? Long.parseLong(currentEpoch.group(1)) : 0);
         Map<String, String> config = LiveSettings.toMap(responses.get(3));
+        latestConfig = config;
 
         List<Problem> blockers = blockers(info, config, now);
         if (!RedisConnection.text(responses.get(4)).equals("OK")) {

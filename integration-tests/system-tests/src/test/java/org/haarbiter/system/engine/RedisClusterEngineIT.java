@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -19,6 +20,7 @@ import org.haarbiter.agent.engine.redis.RedisClusterEngine;
 import org.haarbiter.agent.engine.redis.RedisSettings;
 import org.haarbiter.agent.engine.redis.SentinelAccess;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ServerChange.Purpose;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.settings.Credentials;
 import org.haarbiter.testkit.Polling;
@@ -121,6 +123,18 @@ class RedisClusterEngineIT {
             assertFenced(root);
             promote();
             assertThat(root.set("key", "value")).isEqualTo("OK");
+        }
+    }
+
+    @Test
+    void releaseLeavesAFencedPrimaryFenced() throws Exception {
+        engine.markAdopted();
+        fence(Duration.ofSeconds(10));
+
+        Objects.requireNonNull(engine.preparer()).applyOnline(Purpose.RELEASE, 1, TIMEOUT);
+
+        try (Jedis root = server.connect(TestAccount.ROOT)) {
+            assertFenced(root);
         }
     }
 

@@ -101,6 +101,7 @@ class RedisClusterLeasesIT {
         takeOverBehindAPartition(cluster, network);
         switchOverWithoutLoss(cluster);
         replaceAFrozenPrimary(cluster);
+        releaseRestoresSettings(cluster);
     }
 
     private void adoptRunningCluster(TestRedisCluster cluster) throws Exception {
@@ -119,8 +120,10 @@ class RedisClusterLeasesIT {
             try (Jedis root = node.connect(TestAccount.ROOT)) {
                 root.aclSetUser(TestAccount.AGENT.user(), RedisServer.CLUSTER_LEASES_ACL.split(" ", -1));
                 root.configSet("cluster-replica-no-failover", "yes");
+                root.configSet("min-replicas-max-lag", "30");
             }
         }
+        cluster.node("b3").configSet("min-replicas-to-write", "1");
         for (int shard = 1; shard <= TestRedisCluster.SHARDS; shard++) {
             String group = TestRedisCluster.group(shard);
             Polling.await(group + " is adopted", TIMEOUT)
@@ -176,6 +179,19 @@ class RedisClusterLeasesIT {
         assertThat(log(cluster, "a2")).contains("Forced failover user request accepted");
         restart(cluster.node("b2"));
         cluster.awaitHealthy(2, "a2");
+    }
+
+    /** Both nodes of the shard have been fenced and promoted. */
+    private void releaseRestoresSettings(TestRedisCluster cluster) throws Exception {
+        cluster.awaitHealthy(3, "b3");
+        CommandOutput output = cluster.hactl("release", "cache-3", "--no-switchover", "--yes", "--reason", "test");
+        assertThat(output.exitCode()).as(output.combined()).isZero();
+        assertThat(cluster.node("a3").configGet("min-replicas-to-write")).isEqualTo("0");
+        assertThat(cluster.node("b3").configGet("min-replicas-to-write")).isEqualTo("1");
+        for (String node : List.of("a3", "b3")) {
+            assertThat(cluster.node(node).configGet("min-replicas-max-lag")).isEqualTo("30");
+        }
+        writer("b3").awaitWrites();
     }
 
     private void assertHasWrites(String primary, String acknowledgedBy) {
