@@ -18,4 +18,8 @@ public record ShardStatus(
         boolean servesSlots,
         boolean migrating,
         long currentEpoch,
-        boolean automaticFailover) {}
+        boolean automaticFailover) {
+
+    /** Redis Cluster abandons a requested election after this time. It is not configurable. */
+    public static final long ELECTION_TIMEOUT_MILLIS = 5_000;
+}

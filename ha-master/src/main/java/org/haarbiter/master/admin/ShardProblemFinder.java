@@ -2,7 +2,6 @@ package org.haarbiter.master.admin;
 
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -86,14 +85,10 @@ final class ShardProblemFinder {
         return problems;
     }
 
-    /** The latest status that a member of the group has reported; null if there is none. */
+    /** The latest status that a running member of the group has reported; null if there is none. */
     private static @Nullable ShardStatus statusOf(Arbiter arbiter, Group group) {
-        return arbiter.reportsOf(group.name()).values().stream()
-                .filter(lastReport -> lastReport.report().server().shard() != null
-                        && lastReport.report().state() == ServerState.RUNNING)
-                .max(Comparator.comparingLong(ReceivedReport::arrivedNanos))
-                .map(lastReport -> lastReport.report().server().shard())
-                .orElse(null);
+        return ReceivedReport.latestShardStatus(arbiter.reportsOf(group.name()).values().stream()
+                .filter(lastReport -> lastReport.report().state() == ServerState.RUNNING));
     }
 
     private static List<String> groupsWithPrimary(List<Group> shards, Predicate<Member> condition) {

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * fenced. Epochs and roles survive a restart, and the fence is then set.
  */
 final class SimClusterNode extends SimProcess {
-    static final long ELECTION_NANOS = 5_000_000_000L;
+    static final long ELECTION_NANOS = ShardStatus.ELECTION_TIMEOUT_MILLIS * 1_000_000;
 
     /** A primary's claim to the slots of its shard. */
     private record Claim(SimClusterNode node, long epoch) {}

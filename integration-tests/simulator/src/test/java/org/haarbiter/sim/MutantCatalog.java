@@ -46,7 +46,7 @@ final class MutantCatalog {
             shardMutant(
                     "a Redis Cluster replica is elected before the old primary is fenced",
                     SPLIT_BRAIN,
-                    master("rules/ShardRules"),
+                    master("rules/LeasedShardRules"),
                     "|| OldPrimaryFenceCheck.fenceProof(snapshot) != null",
                     "|| true"),
             shardMutant(
@@ -58,10 +58,11 @@ final class MutantCatalog {
             shardMutant(
                     "a Redis Cluster candidate is replaced although it may have won",
                     ShardSimulation.STALE_CLAIM,
-                    master("rules/ShardRules"),
+                    master("rules/LeasedShardRules"),
                     "if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {",
                     "if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {"
-                            + " if (true) return FailoverInitiator.start(snapshot, Trigger.CANDIDATE_LOST, candidate, null);"),
+                            + " if (true) return FailoverInitiator.start(snapshot,"
+                            + " org.haarbiter.master.core.state.Trigger.CANDIDATE_LOST, candidate, null);"),
             mutant(
                     ExtraFaults.CATCH_UP,
                     "a preferred replica is promoted without the transactions of a donor that failed",

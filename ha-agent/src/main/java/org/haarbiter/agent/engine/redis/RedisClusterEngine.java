@@ -24,6 +24,7 @@ import org.haarbiter.agent.engine.ServerPreparer;
 import org.haarbiter.agent.process.ConnectionReset;
 import org.haarbiter.agent.process.ExitHandler;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.os.DaemonThreads;
@@ -44,8 +45,8 @@ public final class RedisClusterEngine implements Engine {
     /** A seal gives up after this time, so that it does not delay a takeover. The core repeats it. */
     private static final long SEAL_NANOS = 100_000_000;
 
-    /** Redis Cluster abandons a requested election after this time. With leases it starts none itself, so the request is repeated. */
-    private static final long ELECTION_NANOS = 5_000_000_000L;
+    /** With leases Redis Cluster starts no election itself, so a request that it has abandoned is repeated. */
+    private static final long ELECTION_NANOS = TimeUnit.MILLISECONDS.toNanos(ShardStatus.ELECTION_TIMEOUT_MILLIS);
 
     private static final long KEEP_ALIVE_NANOS = 1_000_000_000;
 

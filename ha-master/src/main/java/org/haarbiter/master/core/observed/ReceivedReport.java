@@ -1,9 +1,12 @@
 package org.haarbiter.master.core.observed;
 
+import java.util.Comparator;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.haarbiter.common.model.ClusterNode;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.Group;
@@ -76,6 +79,14 @@ public record ReceivedReport(
     public Position errantRelativeTo(ReceivedReport primary) {
         Position extra = received.minus(primary.received);
         return extra.isEmpty() ? applied.conflictsWith(primary.applied) : extra;
+    }
+
+    /** The Redis Cluster status that arrived last among these reports; null if none has one. */
+    public static @Nullable ShardStatus latestShardStatus(Stream<ReceivedReport> reports) {
+        return reports.filter(lastReport -> lastReport.report().server().shard() != null)
+                .max(Comparator.comparingLong(ReceivedReport::arrivedNanos))
+                .map(lastReport -> lastReport.report().server().shard())
+                .orElse(null);
     }
 
     /** Combines a new report with the previous one. */

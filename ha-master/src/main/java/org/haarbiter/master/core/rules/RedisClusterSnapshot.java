@@ -1,7 +1,6 @@
 package org.haarbiter.master.core.rules;
 
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Predicate;
@@ -29,7 +28,7 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
 
     /** Collects the shards. Takes time in proportion to the number of groups in the fleet. */
     static RedisClusterSnapshot of(GroupSnapshot own) {
-        ShardStatus status = latestStatus(own);
+        ShardStatus status = ReceivedReport.latestShardStatus(own.reports().values().stream());
         List<GroupSnapshot> others = new ArrayList<>();
         for (Group group : own.state().groups().values()) {
             if (status == null
@@ -38,7 +37,7 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
                 continue;
             }
             GroupSnapshot other = own.snapshotOf().apply(group.name());
-            ShardStatus otherStatus = latestStatus(other);
+            ShardStatus otherStatus = ReceivedReport.latestShardStatus(other.reports().values().stream());
             if ((otherStatus != null && otherStatus.cluster().equals(status.cluster()))
                     || (group.phase() instanceof Phase.Electing electing
                             && electing.cluster().equals(status.cluster()))) {
@@ -46,15 +45,6 @@ record RedisClusterSnapshot(GroupSnapshot own, int primaries, List<GroupSnapshot
             }
         }
         return new RedisClusterSnapshot(own, status == null ? 0 : status.primaries(), others);
-    }
-
-    /** The latest status that a member of the shard has reported; null if there is none. */
-    private static @Nullable ShardStatus latestStatus(GroupSnapshot shard) {
-        return shard.reports().values().stream()
-                .filter(lastReport -> statusOf(lastReport) != null)
-                .max(Comparator.comparingLong(ReceivedReport::arrivedNanos))
-                .map(RedisClusterSnapshot::statusOf)
-                .orElse(null);
     }
 
     static @Nullable ShardStatus statusOf(@Nullable ReceivedReport lastReport) {

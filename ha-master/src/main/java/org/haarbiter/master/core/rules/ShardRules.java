@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import static org.haarbiter.common.model.ShardStatus.ELECTION_TIMEOUT_MILLIS;
 import static org.haarbiter.master.core.rules.RedisClusterSnapshot.claimedEpoch;
 import static org.haarbiter.master.core.rules.RedisClusterSnapshot.statusOf;
 
@@ -9,6 +10,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
@@ -36,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The rules and goals for a group that is one shard of a Redis Cluster. Redis Cluster decides which member is the primary, and the log
  * follows it. Without leases nothing stops a primary, so an election is forced only while the primary's own agent reports that its process
- * has exited. With leases the old primary is fenced before any election, and the new one gets its lease once it is logged. Stateless.
+ * has exited. {@link LeasedShardRules} has the elections with leases. Stateless.
  */
 public final class ShardRules {
     private static final Skip NOT_A_SHARD = new Skip("the group is not a Redis Cluster shard");
@@ -122,17 +124,9 @@ public final class ShardRules {
                 && (role == TargetRole.ELECT || (role == TargetRole.TAKE_OVER && !report.writable() && !named))) {
             return new Skip(message);
         }
-        if (isLeased(snapshot)) {
-            if (samePrimary && group.phase() instanceof Phase.Electing) {
-                return new Skip(message + ", but the election may still replace it");
-            }
-            String blocker = fenceBlocker(snapshot);
-            blocker = blocker != null || samePrimary
-                    ? blocker
-                    : RedisClusterSnapshot.of(snapshot).epochCollision();
-            if (blocker != null) {
-                return new Block(message + ", but " + blocker);
-            }
+        Verdict objection = isLeased(snapshot) ? LeasedShardRules.checkElected(snapshot, samePrimary, message) : null;
+        if (objection != null) {
+            return objection;
         }
         TreeSet<String> replicas = new TreeSet<>();
         group.replicas().forEach(replica -> replicas.add(replica.name()));
@@ -179,15 +173,6 @@ public final class ShardRules {
                 : null;
     }
 
-    /** Why the old primary of a shard with leases may still accept writes; null if it cannot. */
-    private static @Nullable String fenceBlocker(GroupSnapshot snapshot) {
-        // An election starts only after the proof, and the primary gets no lease during it.
-        return snapshot.adopted().phase() instanceof Phase.Electing || OldPrimaryFenceCheck.fenceProof(snapshot) != null
-                ? null
-                : snapshot.adopted().primary() + " is not fenced yet: "
-                        + OldPrimaryFenceCheck.mayBeWritableReason(snapshot);
-    }
-
     private static boolean isWritable(GroupSnapshot snapshot, String member) {
         ReceivedReport lastReport = snapshot.reportOf(member);
         return lastReport != null
@@ -230,8 +215,8 @@ public final class ShardRules {
         if (!group.phase().isSelectingCandidate()) {
             return new Skip("no switch is in progress");
         }
-        if (isLeased(snapshot) && group.phase() instanceof Phase.Electing electing) {
-            return checkLeasedElection(snapshot, electing);
+        if (isLeased(snapshot)) {
+            return LeasedShardRules.checkElection(snapshot);
         }
         if (electionRole(group.phase()) == TargetRole.ELECT) {
             return checkSwitchover(snapshot);
@@ -245,7 +230,7 @@ public final class ShardRules {
             return FailoverInitiator.start(
                     snapshot, Trigger.CANDIDATE_LOST, "candidate " + candidate + " failed", null);
         }
-        return snapshot.phaseNanos() < Timeouts.nanos(Phase.Electing.TIMEOUT_MILLIS)
+        return snapshot.phaseNanos() < Timeouts.nanos(ELECTION_TIMEOUT_MILLIS)
                 ? new Block("waiting for Redis Cluster to promote " + candidate)
                 : new Block(
                         "Redis Cluster has not promoted " + candidate
@@ -253,84 +238,14 @@ public final class ShardRules {
                         takeover(snapshot));
     }
 
-    /**
-     * Never gives up on the candidate. It may have won without anyone knowing, and its claim could later beat that of another primary.
-     */
-    private static Verdict checkLeasedElection(GroupSnapshot snapshot, Phase.Electing electing) {
-        String candidate = electing.candidate();
-        ReceivedReport lastReport = snapshot.reportOf(candidate);
-        if (lastReport == null || !snapshot.isInState(ServerState.RUNNING, candidate)) {
-            return new Block(
-                    "the outcome of the election is unknown until candidate " + candidate + " reports again",
-                    takeover(snapshot));
-        }
-        if (snapshot.phaseNanos() < Timeouts.nanos(Phase.Electing.TIMEOUT_MILLIS)) {
-            return new Block("waiting for Redis Cluster to promote " + candidate);
-        }
-
-        String cause =
-                "Redis Cluster has not promoted " + candidate + " within " + Phase.Electing.TIMEOUT_MILLIS + " ms";
-        String blocker = escalationBlocker(snapshot, electing, lastReport);
-        if (blocker != null || electing.role() == TargetRole.TAKE_OVER) {
-            return new Block(blocker == null ? cause : cause + ", and " + blocker, takeover(snapshot));
-        }
-        Verdict takeover = startTakeover(snapshot, candidate, cause);
-        // The old primary may have failed, and only a forced election works without it.
-        return takeover instanceof Block && electing.role() == TargetRole.ELECT
-                ? startElection(
-                        snapshot,
-                        candidate,
-                        TargetRole.ELECT_FORCED,
-                        "CLUSTER FAILOVER FORCE on " + candidate + ": " + cause)
-                : takeover;
-    }
-
-    /** Why the candidate of a failed election must not be promoted by stronger means; null if it may. */
-    private static @Nullable String escalationBlocker(
-            GroupSnapshot snapshot, Phase.Electing electing, ReceivedReport candidate) {
-        List<Problem> blockers = candidate.report().eligibility().blockers();
-        if (!blockers.isEmpty()) {
-            return "it cannot be promoted: " + blockers.get(0).text();
-        }
-        for (ReceivedReport other : snapshot.reports().values()) {
-            if (isReplicaOfPrimary(snapshot, other) && !candidate.received().covers(other.received())) {
-                return "it is missing writes of " + other.report().member();
-            }
-        }
-        String primary = snapshot.adopted().primary();
-        ReceivedReport fenced = snapshot.reportOf(primary);
-        boolean lossless = fenced != null
-                && !fenced.report().writable()
-                && !fenced.received().isEmpty()
-                && candidate.received().covers(fenced.received());
-        return electing.role() != TargetRole.ELECT || lossless ? null : "it may be missing writes of " + primary;
-    }
-
-    private static Verdict startTakeover(GroupSnapshot snapshot, String candidate, String cause) {
-        ShardStatus status = statusOf(snapshot.reportOf(candidate));
-        String blocker = status == null
-                ? candidate + " has not reported its view of the cluster"
-                : RedisClusterSnapshot.of(snapshot).takeoverBlocker(status);
-        return blocker != null
-                ? new Block(cause + "; no automatic takeover: " + blocker, takeover(snapshot))
-                : startElection(
-                        snapshot,
-                        candidate,
-                        TargetRole.TAKE_OVER,
-                        "CLUSTER FAILOVER TAKEOVER on " + candidate + ": " + cause
-                                + ", and every unreachable primary is fenced");
-    }
-
     private static Verdict checkSwitchover(GroupSnapshot snapshot) {
-        Group group = snapshot.adopted();
-        if (isPrimaryDown(snapshot)) {
-            return FailoverInitiator.start(
-                    snapshot, Trigger.DRAIN_LOST, group.primary() + " exited during the switchover", null);
+        Verdict end = endOfSwitchover(snapshot);
+        if (end != null) {
+            return end;
         }
-        if (group.phase() instanceof Phase.Electing electing) {
+        if (snapshot.adopted().phase() instanceof Phase.Electing electing) {
             // The request and its result are each one heartbeat late at most.
-            long timeoutMillis =
-                    Phase.Electing.TIMEOUT_MILLIS + snapshot.timeouts().heartbeatTimeoutMillis();
+            long timeoutMillis = ELECTION_TIMEOUT_MILLIS + snapshot.timeouts().heartbeatTimeoutMillis();
             return snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)
                     ? new Block("waiting for Redis Cluster to promote " + electing.candidate())
                     : abort(
@@ -338,22 +253,21 @@ public final class ShardRules {
                             "Redis Cluster has not promoted " + electing.candidate() + " within " + timeoutMillis
                                     + " ms");
         }
+        String candidate = ((Phase.Draining) snapshot.adopted().phase()).candidate();
+        return startElection(snapshot, candidate, TargetRole.ELECT, "");
+    }
 
-        String candidate = ((Phase.Draining) group.phase()).candidate();
-        String blocker = switchoverBlocker(snapshot, candidate);
-        if (blocker != null) {
-            return abort(snapshot, blocker);
+    /** The verdict that ends a switchover whose primary has exited, or whose election cannot start; null if it may continue. */
+    static @Nullable Verdict endOfSwitchover(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (isPrimaryDown(snapshot)) {
+            return FailoverInitiator.start(
+                    snapshot, Trigger.DRAIN_LOST, group.primary() + " exited during the switchover", null);
         }
-        String unfenced = isLeased(snapshot) ? fenceBlocker(snapshot) : null;
-        Verdict verdict = unfenced != null
-                ? new Block(unfenced)
-                : startElection(snapshot, candidate, TargetRole.ELECT, "CLUSTER FAILOVER on " + candidate);
-        // A fenced primary must not wait indefinitely.
-        return isLeased(snapshot)
-                        && verdict instanceof Block block
-                        && snapshot.phaseNanos() >= Timeouts.nanos(Phase.Electing.TIMEOUT_MILLIS)
-                ? abort(snapshot, block.reason())
-                : verdict;
+        String blocker = group.phase() instanceof Phase.Draining draining
+                ? switchoverBlocker(snapshot, draining.candidate())
+                : null;
+        return blocker == null ? null : abort(snapshot, blocker);
     }
 
     /** Why a shard cannot be switched over to this replica now; null if it can. */
@@ -406,7 +320,7 @@ public final class ShardRules {
         return RedisClusterSnapshot.of(snapshot).majorityBlocker(ShardRules::isPrimaryNotRunning);
     }
 
-    private static boolean isPrimaryNotRunning(GroupSnapshot snapshot) {
+    static boolean isPrimaryNotRunning(GroupSnapshot snapshot) {
         return !snapshot.isInState(ServerState.RUNNING, snapshot.adopted().primary());
     }
 
@@ -424,22 +338,28 @@ public final class ShardRules {
 
     private static Verdict checkFailover(GroupSnapshot snapshot, Phase.Sealing sealing) {
         Group group = snapshot.adopted();
+        if (!sealing.acceptDataLoss()) {
+            // A failed election would keep the replica from starting another for four node timeouts.
+            String blocker = isPrimaryDown(snapshot)
+                    ? RedisClusterSnapshot.of(snapshot).majorityBlocker(ShardRules::isPrimaryDownOrHung)
+                    : notDownMessage(group);
+            if (blocker != null) {
+                return new Block(blocker, takeover(snapshot));
+            }
+        }
+        String reason = ", the most advanced replica: the process of " + group.primary() + " has exited";
+        return selectCandidate(
+                snapshot, sealing, candidate -> startElection(snapshot, candidate, TargetRole.ELECT_FORCED, reason));
+    }
+
+    /**
+     * Waits for the hook and the replicas of a failover, and selects the candidate.
+     *
+     * @param elect starts the candidate's election, unless an operator has requested a takeover
+     */
+    static Verdict selectCandidate(GroupSnapshot snapshot, Phase.Sealing sealing, Function<String, Verdict> elect) {
+        Group group = snapshot.adopted();
         boolean leased = isLeased(snapshot);
-        String unfenced = leased ? fenceBlocker(snapshot) : null;
-        if (unfenced != null) {
-            return new Block(unfenced);
-        }
-        if (!leased && !sealing.acceptDataLoss() && !isPrimaryDown(snapshot)) {
-            return new Block(notDownMessage(group), takeover(snapshot));
-        }
-        // A failed election would keep the replica from starting another for four node timeouts.
-        String noMajority = sealing.acceptDataLoss()
-                ? null
-                : RedisClusterSnapshot.of(snapshot)
-                        .majorityBlocker(leased ? ShardRules::isPrimaryNotRunning : ShardRules::isPrimaryDownOrHung);
-        if (noMajority != null && !leased) {
-            return new Block(noMajority, takeover(snapshot));
-        }
         int hookMillis = snapshot.timeouts().hooks().failoverMillis();
         if (snapshot.timestamps().hookVeto() == null && snapshot.phaseNanos() < Timeouts.nanos(hookMillis)) {
             return new Block("waiting up to " + hookMillis + " ms for the pre-switch hook");
@@ -472,23 +392,9 @@ public final class ShardRules {
                     takeover(snapshot));
         }
         String candidate = CandidateRanking.best(snapshot, candidates).report().member();
-        if (sealing.acceptDataLoss()) {
-            return startElection(
-                    snapshot,
-                    candidate,
-                    TargetRole.TAKE_OVER,
-                    "CLUSTER FAILOVER TAKEOVER on " + candidate + ": data loss accepted by an operator");
-        }
-        return noMajority != null
-                ? startTakeover(snapshot, candidate, noMajority)
-                : startElection(
-                        snapshot,
-                        candidate,
-                        TargetRole.ELECT_FORCED,
-                        "CLUSTER FAILOVER FORCE on " + candidate + ", the most advanced replica: "
-                                + (leased
-                                        ? OldPrimaryFenceCheck.fenceProof(snapshot)
-                                        : "the process of " + group.primary() + " has exited"));
+        return sealing.acceptDataLoss()
+                ? startElection(snapshot, candidate, TargetRole.TAKE_OVER, ": data loss accepted by an operator")
+                : elect.apply(candidate);
     }
 
     private static boolean isCandidate(
@@ -511,7 +417,7 @@ public final class ShardRules {
                                 == null);
     }
 
-    private static boolean isReplicaOfPrimary(GroupSnapshot snapshot, ReceivedReport lastReport) {
+    static boolean isReplicaOfPrimary(GroupSnapshot snapshot, ReceivedReport lastReport) {
         return snapshot.isInState(ServerState.RUNNING, lastReport.report().member())
                 && lastReport.report().server().shard() != null
                 && snapshot.adopted()
@@ -520,17 +426,16 @@ public final class ShardRules {
                         .equals(lastReport.report().source());
     }
 
-    private static Verdict startElection(GroupSnapshot snapshot, String candidate, TargetRole role, String reason) {
+    /**
+     * Starts the election, unless another shard's is running.
+     *
+     * @param details follows the command and the candidate's name in the logged reason
+     */
+    static Verdict startElection(GroupSnapshot snapshot, String candidate, TargetRole role, String details) {
         Group group = snapshot.adopted();
         ShardStatus shard = Objects.requireNonNull(statusOf(snapshot.reportOf(candidate)));
-        boolean overridden = group.phase() instanceof Phase.Sealing sealing && sealing.acceptDataLoss();
-        String blocker = isLeased(snapshot) && !overridden
-                ? RedisClusterSnapshot.of(snapshot).epochBlocker(candidate, shard)
-                : null;
-        if (blocker != null) {
-            return new Block("no election yet: " + blocker, takeover(snapshot));
-        }
-
+        String option = role == TargetRole.ELECT ? "" : role == TargetRole.TAKE_OVER ? " TAKEOVER" : " FORCE";
+        String reason = "CLUSTER FAILOVER" + option + " on " + candidate + details;
         Phase.Electing election = new Phase.Electing(candidate, role, shard.cluster(), snapshot.timestampMillis());
         String competitor = election.competitor(snapshot.state());
         return competitor != null
@@ -544,7 +449,7 @@ public final class ShardRules {
                         reason);
     }
 
-    private static Fire abort(GroupSnapshot snapshot, String cause) {
+    static Fire abort(GroupSnapshot snapshot, String cause) {
         return new Fire(
                 new SwitchEntries.SwitchAborted(
                         snapshot.name(), snapshot.adopted().epoch(), cause, snapshot.timestampMillis()),

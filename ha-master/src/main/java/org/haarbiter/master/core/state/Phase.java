@@ -3,6 +3,7 @@ package org.haarbiter.master.core.state;
 import java.util.Collections;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import org.haarbiter.common.model.ShardStatus;
 import org.haarbiter.common.model.TargetRole;
 import org.jspecify.annotations.Nullable;
 
@@ -125,9 +126,6 @@ public sealed interface Phase {
      * @param startedAtMillis the leader's wall clock at the start
      */
     record Electing(String candidate, TargetRole role, String cluster, long startedAtMillis) implements Phase {
-        /** Redis Cluster abandons a requested election after this time. */
-        public static final long TIMEOUT_MILLIS = 5_000;
-
         @Override
         public Kind kind() {
             return Kind.ELECTING;
@@ -141,7 +139,7 @@ public sealed interface Phase {
             for (Group other : state.groups().values()) {
                 if (other.phase() instanceof Electing running
                         && running.cluster.equals(cluster)
-                        && Math.abs(startedAtMillis - running.startedAtMillis) < TIMEOUT_MILLIS) {
+                        && Math.abs(startedAtMillis - running.startedAtMillis) < ShardStatus.ELECTION_TIMEOUT_MILLIS) {
                     return other.name();
                 }
             }
