@@ -1,8 +1,8 @@
 package org.haarbiter.common.report;
 
 import java.util.List;
-import java.util.Locale;
 import org.haarbiter.common.api.OutageView;
+import org.haarbiter.common.model.DurationFormat;
 import org.jspecify.annotations.Nullable;
 
 /** Formats write outages consistently for all commands. */
@@ -36,15 +36,6 @@ public final class OutageFormat {
 
     /** Formats a duration, such as 850 ms, 4.2 s, 3 min or 5 h; a dash if it is unknown. */
     public static String duration(@Nullable Long millis) {
-        if (millis == null || millis < 0) {
-            return "-";
-        }
-        if (millis < 1_000) {
-            return millis + " ms";
-        }
-        if (millis < 120_000) {
-            return String.format(Locale.ROOT, "%.1f s", millis / 1_000.0);
-        }
-        return millis < 7_200_000 ? millis / 60_000 + " min" : millis / 3_600_000 + " h";
+        return millis == null || millis < 0 ? "-" : DurationFormat.format(millis);
     }
 }

@@ -107,9 +107,10 @@ final class EndpointViewBuilder {
             if (!endpoint.state().served()) {
                 return Problem.warning(ProblemCode.ENDPOINT_UNHEALTHY, message, remedy);
             }
-            String cause = endpoint.state().override() == null
-                    ? "there are fewer than " + Math.max(1, group.minHealthy()) + " healthy endpoints."
-                    : "a manual override keeps it up.";
+            String shortage = group.minHealthy() > 1
+                    ? "there are fewer than " + group.minHealthy() + " healthy endpoints."
+                    : "no healthy endpoint is left.";
+            String cause = endpoint.state().override() == null ? shortage : "a manual override keeps it up.";
             return Problem.critical(
                     ProblemCode.ENDPOINT_UNHEALTHY,
                     message + " Clients are still sent to it, because " + cause,

@@ -281,7 +281,7 @@ class EndpointVotingTest {
         AuditEvent event = arbiter.state()
                 .recentEvents()
                 .get(arbiter.state().recentEvents().size() - 1);
-        assertThat(event.message()).contains("clients are still sent to it, because fewer than 1 would be left");
+        assertThat(event.message()).contains("clients are still sent to it, because none would be left");
     }
 
     @Test

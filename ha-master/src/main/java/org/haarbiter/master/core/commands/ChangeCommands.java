@@ -9,6 +9,7 @@ import org.haarbiter.common.api.AdminCommandBinder;
 import org.haarbiter.common.api.DnsRecordSpec;
 import org.haarbiter.common.api.PolicyPatch;
 import org.haarbiter.common.api.TrafficClassSpec;
+import org.haarbiter.common.model.DurationFormat;
 import org.haarbiter.master.core.rules.CommandOutcome;
 import org.haarbiter.master.core.state.Change;
 import org.haarbiter.master.core.state.ChangeEntries;
@@ -207,7 +208,7 @@ public final class ChangeCommands {
                 : CommandOutcome.accepted(
                         new ChangeEntries.Frozen(command.actor(), command.reason(), timestampMillis, durationMillis),
                         "planned changes are frozen"
-                                + (durationMillis == 0 ? "" : " for " + durationMillis / 1_000 + " s"));
+                                + (durationMillis == 0 ? "" : " for " + DurationFormat.format(durationMillis)));
     }
 
     static CommandOutcome unfreeze(ClusterState state, AdminCommand.Unfreeze command, long timestampMillis) {

@@ -290,8 +290,8 @@ public record EndpointGroup(
             if (previous.state().served() != checked.state().served()) {
                 parts.add(checked.state().served() ? "clients are sent to it" : "clients are no longer sent to it");
             } else if (checked.state().served() && !checked.isEligible()) {
-                parts.add("clients are still sent to it, because fewer than " + Math.max(1, minHealthy)
-                        + " would be left");
+                parts.add("clients are still sent to it, because "
+                        + (minHealthy > 1 ? "fewer than " + minHealthy : "none") + " would be left");
             } else if (checked.state().override() != null) {
                 parts.add("it stays " + checked.state().override().mode().describe());
             }
