@@ -247,10 +247,19 @@ public final class RedisClusterEngine implements Engine {
     public void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
         probe.monitor().writability().beginEnablingWrites();
         try {
+            long deadline = System.nanoTime() + timeout.toNanos();
+            // Reconnects if necessary, which must not happen after the lease check.
+            run(deadline, "INFO", "replication");
             if (!leaseValid.getAsBoolean()) {
                 throw new EngineException("writes stay disabled: the lease has expired");
             }
-            run(System.nanoTime() + timeout.toNanos(), RedisClusterFence.UNFENCE);
+            fence.lift(
+                    commandConnection,
+                    probe.monitor().requireAlive(),
+                    List.<String[]>of(RedisClusterFence.UNFENCE),
+                    deadline);
+        } catch (RedisException e) {
+            throw new EngineException("enabling writes: " + e.getMessage(), e);
         } finally {
             probe.monitor().writability().endEnablingWrites();
         }

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.redis;
 
+import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.haarbiter.agent.engine.EngineException;
@@ -71,6 +72,35 @@ final class RedisFence {
             restorePriority.run();
             // A fence may be the last thing that this process does.
             connections.changeLog().flush();
+        }
+    }
+
+    /**
+     * Sends the commands that enable writes, right after the caller has checked the lease. They are not resent after a connection loss,
+     * which that check would not cover. A server that does not respond is killed, because it might run them after the lease expires.
+     *
+     * @throws EngineException if that kill fails
+     */
+    void lift(ReconnectingRedisConnection connection, RedisProcess target, List<String[]> commands, long deadline)
+            throws RedisException, EngineException {
+        boolean[] sent = {false};
+        try {
+            connection.withConnection(target, deadline, open -> {
+                if (sent[0]) {
+                    throw RedisException.lost("the connection was lost while a command to enable writes was in flight");
+                }
+                sent[0] = true;
+                return open.run(deadline, commands);
+            });
+        } catch (RedisException e) {
+            if (sent[0]
+                    && e.kind() == RedisException.Kind.NO_RESPONSE
+                    && target.process().pollExit() == null) {
+                exitHandler.kill(
+                        target.process(),
+                        "a command to enable writes timed out, and might be executed after the lease expires");
+            }
+            throw e;
         }
     }
 

@@ -357,7 +357,6 @@ final class RedisOperations {
         boolean replica = !snapshot.info().primary();
         String[] configCommand =
                 configSet(request.requiredAcks(), snapshot.config().maxLagSeconds(), probe.pingSeconds());
-        boolean sent = false;
         try {
             // Not pipelined with the promotion: if this setting fails, writes must stay disabled.
             if (replica && !isConfigured(snapshot.config(), request.requiredAcks())) {
@@ -367,40 +366,18 @@ final class RedisOperations {
                 throw new EngineException(
                         operation + ": the lease for epoch " + request.epoch() + " has expired; writes stay disabled");
             }
-            sent = true;
-            // Do not resend after a connection loss: the lease check does not cover a retry.
-            commandConnection.withConnection(
+            fence.lift(
+                    commandConnection,
                     snapshot.server(),
-                    deadline,
-                    atMostOnce(conn -> replica
-                            ? conn.run(deadline, List.of(new String[] {"REPLICAOF", "NO", "ONE"}, UNPAUSE))
-                            : conn.run(deadline, List.of(configCommand, UNPAUSE))));
+                    List.of(replica ? new String[] {"REPLICAOF", "NO", "ONE"} : configCommand, UNPAUSE),
+                    deadline);
         } catch (RedisException e) {
-            if (sent
-                    && e.kind() == RedisException.Kind.NO_RESPONSE
-                    && snapshot.server().process().pollExit() == null) {
-                exitHandler.kill(
-                        snapshot.server().process(),
-                        "a command to enable writes timed out, and might be executed after the lease expires");
-            }
             throw toEngineException(operation, e);
         }
     }
 
     private boolean isConfigured(LiveSettings config, int minReplicas) {
         return config.minReplicas() == minReplicas && config.pingSeconds() == probe.pingSeconds();
-    }
-
-    private static <T> ReconnectingRedisConnection.Callback<T> atMostOnce(
-            ReconnectingRedisConnection.Callback<T> callback) {
-        boolean[] tried = {false};
-        return conn -> {
-            if (tried[0]) {
-                throw RedisException.lost("the connection was lost while a command to enable writes was in flight");
-            }
-            tried[0] = true;
-            return callback.call(conn);
-        };
     }
 
     private Snapshot awaitPosition(String operation, String targetPosition, long deadline) throws EngineException {

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.haarbiter.agent.engine.Engine;
 import org.haarbiter.agent.engine.EngineException;
@@ -124,6 +125,20 @@ class RedisClusterEngineIT {
             promote();
             assertThat(root.set("key", "value")).isEqualTo("OK");
         }
+    }
+
+    @Test
+    void nodeThatHangsAfterTheLeaseCheckIsKilled() throws Exception {
+        fence(Duration.ofSeconds(10));
+        BooleanSupplier freezingCheck = () -> {
+            server.freeze();
+            return true;
+        };
+
+        assertThatThrownBy(() -> engine.promote(new PromoteRequest(1, "", 0), freezingCheck, Duration.ofSeconds(3)))
+                .hasMessageStartingWith("enabling writes: ");
+
+        await("the node is killed", node -> node.state() == ServerState.DEAD);
     }
 
     @Test
