@@ -7,13 +7,14 @@ set -euo pipefail
 
 usage() {
   cat <<'EOF'
-usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kill|hang|partition|switchover]
+usage: scripts/demo.sh [--engine mysql|mariadb|redis|elasticsearch] [--fault kill|hang|partition|power-loss|switchover]
                        [--wait REPLICAS] [--json] [--keep]
        scripts/demo.sh --workload member [--light] [--fault kill|hang|partition|site|redis|broker|elasticsearch] [--json] [--keep]
        scripts/demo.sh --workload migration [--json]
 
   --engine ENGINE    mysql (default), mariadb, redis or elasticsearch. With elasticsearch, each member is a cluster.
-  --fault FAULT      kill (SIGKILL; default), hang (SIGSTOP), partition (isolates the primary's host; needs root), or
+  --fault FAULT      kill (SIGKILL; default), hang (SIGSTOP), partition (isolates the primary's host; needs root),
+                     power-loss (the host disappears with its agent; needs root), or
                      switchover (no fault: hactl moves the primary).
   --wait REPLICAS    With redis, the client waits after each write until this many replicas have it (WAIT). Otherwise
                      Redis acknowledges unreplicated writes, which a failover can lose.

@@ -44,6 +44,8 @@ public final class AgentCore {
     private final Reconciler reconciler;
     private final PeerLeaseGrantor grantor;
     private final PeerLeaseRequester requester;
+    private final PrimaryProber prober;
+    private final AgentTimeouts timeouts;
     private final LastReport lastReport = new LastReport();
     private final ProbeFreshness probes = new ProbeFreshness();
 
@@ -64,6 +66,7 @@ public final class AgentCore {
     private String exitEvidence = "";
 
     private String errantTransactions = "";
+    private boolean stopping;
 
     /**
      * Creates the core of a new agent.
@@ -98,6 +101,8 @@ public final class AgentCore {
         this.capabilities = capabilities;
         this.clock = new ClockSample(timeouts);
         this.session = session;
+        this.timeouts = timeouts;
+        this.prober = new PrimaryProber(timeouts);
         this.heartbeats = new HeartbeatTracker(session, AgentTimeouts.nanos(timeouts.leaseMillis()));
         this.lease = new WriteLease(timeouts);
         this.fencing = new FencingPolicy(timeouts, capabilities, lease, knownEpoch, leaseEndNanos, nowNanos);
@@ -161,6 +166,7 @@ public final class AgentCore {
         }
         lastObservation = observation;
         failedObservation = null;
+        prober.onReceived(observation.received(), startNanos);
         if (before != null) {
             onChange(before, observation, startNanos);
         }
@@ -231,6 +237,21 @@ public final class AgentCore {
      */
     public boolean isProbeDue() {
         return !isSteady() || heartbeats.sequence() % 2 == 0;
+    }
+
+    /**
+     * The interval at which the server must be probed in addition, so that a stall is detected within the suspicion
+     * timeout, in ns; 0 unless it is the writable primary and no step is running.
+     */
+    public long stallProbeIntervalNanos() {
+        Goal currentGoal = goal;
+        return currentGoal != null
+                        && currentGoal.role() == TargetRole.PRIMARY
+                        && !capabilities.positionKind().streamed()
+                        && reconciler.state().writableEpoch() == currentGoal.epoch()
+                        && reconciler.isIdle()
+                ? timeouts.suspicionIntervalNanos()
+                : 0;
     }
 
     private boolean isSteady() {
@@ -337,6 +358,7 @@ public final class AgentCore {
             errantTransactions = "";
         }
         goal = newGoal;
+        prober.onGoal(newGoal, nowNanos);
         if (newGoal.stamp().isAfter(stamp)) {
             stamp = newGoal.stamp();
         }
@@ -352,6 +374,7 @@ public final class AgentCore {
         fencing.onPrimaryGoal(newGoal);
         long sentNanos = heartbeats.sentNanos(response.sequence());
         if (sentNanos != Long.MIN_VALUE) {
+            lease.recordRenewal(nowNanos);
             lease.extend(newGoal.epoch(), sentNanos + AgentTimeouts.nanos(newGoal.leaseMillis()));
         }
     }
@@ -366,6 +389,7 @@ public final class AgentCore {
         }
         heartbeats.recordResponse(response, nowNanos);
         goal = Goal.ofRelease(release.term(), 0, release.task());
+        prober.onGoal(release, nowNanos);
         stamp = stamp.releasedAt(release.epoch());
         lease.reset();
         requester.onLeaderResponse();
@@ -379,6 +403,11 @@ public final class AgentCore {
     }
 
     // The group's other agents.
+
+    /** The prober of the primary's host, whose probes the caller must send. */
+    public PrimaryProber prober() {
+        return prober;
+    }
 
     /**
      * Records evidence from outside the state directory that a previous agent managed this server process. A writable
@@ -534,6 +563,20 @@ public final class AgentCore {
     }
 
     /**
+     * Requests the full lease, so that the next agent has time to start.
+     *
+     * @return true while the primary has a shorter lease; a graceful stop should then wait briefly
+     */
+    public boolean prepareStop() {
+        stopping = true;
+        Goal currentGoal = goal;
+        return currentGoal != null
+                && currentGoal.role() == TargetRole.PRIMARY
+                && currentGoal.leaseMillis() == timeouts.minLeaseMillis()
+                && currentGoal.leaseMillis() < timeouts.leaseMillis();
+    }
+
+    /**
      * Returns the fence required before a graceful stop. The server is unsupervised until the next agent starts.
      *
      * @return the fence to complete before stopping; null if the server is not writable, or if its lease outlasts an
@@ -603,7 +646,12 @@ public final class AgentCore {
                         errantTransactions,
                         !completeness.startConfirmed()),
                 identity.electable() && !rebuilding ? server.priority() : 0,
-                grantor.peerLeaseStatus(currentGoal, stamp, clock.nanos()),
+                grantor.peerLeaseStatus(
+                        currentGoal,
+                        stamp,
+                        stopping ? 0 : lease.desiredMillis(clock.nanos()),
+                        prober.unreachableEpoch(),
+                        clock.nanos()),
                 WatchdogStatus.NONE,
                 server.node(),
                 reportIdentity.attributeProblems(problems),

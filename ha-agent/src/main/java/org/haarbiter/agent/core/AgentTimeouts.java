@@ -16,6 +16,8 @@ package org.haarbiter.agent.core;
  *     extended by this much
  * @param clientEvictionMillis how long a former primary keeps disconnecting its clients after it has become a replica;
  *     0 for never
+ * @param minLeaseMillis the shortest lease that the agent requests
+ * @param suspicionTimeoutMillis how long a primary's host may be silent before a replica's agent reports that; 0 for never
  */
 public record AgentTimeouts(
         int leaseSlackMillis,
@@ -26,7 +28,14 @@ public record AgentTimeouts(
         int confirmTimeoutMillis,
         int leaseMillis,
         int maxClockDriftPerMille,
-        int clientEvictionMillis) {
+        int clientEvictionMillis,
+        int minLeaseMillis,
+        int suspicionTimeoutMillis) {
+    /** The interval between two probes of a healthy primary, in ns. It adds to the time that a detection takes. */
+    long suspicionIntervalNanos() {
+        return nanos(suspicionTimeoutMillis) * 2 / 5;
+    }
+
     static long nanos(long millis) {
         return millis * 1_000_000;
     }

@@ -47,6 +47,10 @@ final class LastReport {
                         != current.peerLeaseStatus().persistedEpoch()
                 || before.peerLeaseStatus().leaseGranted()
                         != current.peerLeaseStatus().leaseGranted()
+                || before.peerLeaseStatus().requestedLeaseMillis()
+                        != current.peerLeaseStatus().requestedLeaseMillis()
+                || before.peerLeaseStatus().primaryUnreachableEpoch()
+                        != current.peerLeaseStatus().primaryUnreachableEpoch()
                 || !Objects.equals(before.node(), current.node());
     }
 

@@ -83,14 +83,21 @@ final class PeerLeaseGrantor {
     }
 
     /** The peer lease status to report to the masters. */
-    PeerLeaseStatus peerLeaseStatus(@Nullable Goal goal, EpochStamp stamp, long nowNanos) {
+    PeerLeaseStatus peerLeaseStatus(
+            @Nullable Goal goal,
+            EpochStamp stamp,
+            long requestedLeaseMillis,
+            long primaryUnreachableEpoch,
+            long nowNanos) {
         return new PeerLeaseStatus(
                 identity.agent(),
                 goal != null && goal.role() == TargetRole.PRIMARY ? goal.peers().names() : List.of(),
                 persistedEpoch,
                 hasActiveGrant(nowNanos),
                 requestedNanos == Long.MIN_VALUE ? -1 : Math.max(0, (nowNanos - requestedNanos) / 1_000_000),
-                stamp);
+                stamp,
+                requestedLeaseMillis,
+                primaryUnreachableEpoch);
     }
 
     /**

@@ -1,6 +1,7 @@
 package org.haarbiter.agent.core;
 
 import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.WindowedMax;
 
 /**
  * The lease to accept writes in one epoch. Granted by the leader or by all peers together; expires by the local clock.
@@ -22,7 +23,15 @@ final class WriteLease {
     /** The latest lease expiry of the current process, past or future. */
     private long newestEndNanos = Long.MIN_VALUE;
 
+    private final AgentTimeouts timeouts;
+
+    /** The intervals between the recent renewals. */
+    private final WindowedMax renewalGapNanos = new WindowedMax();
+
+    private long renewedNanos;
+
     WriteLease(AgentTimeouts timeouts) {
+        this.timeouts = timeouts;
         this.slackNanos = AgentTimeouts.nanos(timeouts.leaseSlackMillis());
     }
 
@@ -36,6 +45,25 @@ final class WriteLease {
             grant = new Grant(epoch, endNanos);
         }
         newestEndNanos = Math.max(newestEndNanos, endNanos);
+    }
+
+    /** Records that a leader is about to renew the lease. */
+    void recordRenewal(long nowNanos) {
+        if (!grant.equals(Grant.NONE)) {
+            renewalGapNanos.add(nowNanos - renewedNanos, nowNanos);
+        }
+        renewedNanos = nowNanos;
+    }
+
+    /**
+     * The lease to request, in ms; 0 for the full lease. The shortest one shortens a failover that waits for it, but
+     * would fence the server needlessly while renewals are late.
+     */
+    long desiredMillis(long nowNanos) {
+        int minMillis = timeouts.minLeaseMillis();
+        return minMillis == timeouts.leaseMillis() || renewalGapNanos.max(nowNanos) > AgentTimeouts.nanos(minMillis) / 3
+                ? 0
+                : minMillis;
     }
 
     /** Revokes the lease: writes may no longer be enabled. The server may stay writable until the original expiry. */

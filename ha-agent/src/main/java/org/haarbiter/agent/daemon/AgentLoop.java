@@ -23,6 +23,7 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.haarbiter.agent.core.AgentCore;
+import org.haarbiter.agent.core.PrimaryProber;
 import org.haarbiter.agent.core.ServerHealth;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.Engine;
@@ -68,6 +69,8 @@ public final class AgentLoop implements AutoCloseable {
      */
     private static final long FENCE_STUCK_NANOS = 3_000_000_000L;
 
+    private static final long FULL_LEASE_POLL_MILLIS = 10;
+
     /** A failure that was logged. */
     private record Failure(Step step, String problem, long nanos) {}
 
@@ -100,6 +103,7 @@ public final class AgentLoop implements AutoCloseable {
     private boolean probeAgain;
     private @Nullable String loggedUnreachableReason;
     private long nextHeartbeatNanos;
+    private long nextStallProbeNanos = Long.MAX_VALUE;
     private long wakeNanos;
     private @Nullable Future<?> wakeTask;
 
@@ -117,9 +121,14 @@ public final class AgentLoop implements AutoCloseable {
      * @param probeTimeoutMillis the probe timeout
      * @param commandTimeoutMillis the command timeout
      * @param fenceTimeoutMillis the fence timeout
+     * @param suspicionTimeoutMillis how long a primary may be stalled before it counts as hung; 0 for the probe timeout
      */
     public record Timing(
-            int heartbeatIntervalMillis, int probeTimeoutMillis, int commandTimeoutMillis, int fenceTimeoutMillis) {
+            int heartbeatIntervalMillis,
+            int probeTimeoutMillis,
+            int commandTimeoutMillis,
+            int fenceTimeoutMillis,
+            int suspicionTimeoutMillis) {
         /** The minimum command timeout, in ms: twice the agent's lock wait timeout on a SQL server. */
         public static final int MIN_COMMAND_MILLIS = 2_000;
     }
@@ -143,6 +152,12 @@ public final class AgentLoop implements AutoCloseable {
 
         /** Sends the request to all peers. */
         void broadcast(PeerLeaseRequest request);
+
+        /** Pings a member's agent, which leads to {@link AgentLoop#onPong}. */
+        void ping(String member);
+
+        /** Tests whether a member's host responds, and if so runs {@code onResponse} on the loop's thread. */
+        void probeHost(String member, Runnable onResponse);
     }
 
     /**
@@ -229,6 +244,18 @@ public final class AgentLoop implements AutoCloseable {
     /** Processes a peer's response to a lease request. Call on the loop thread. */
     public void onResponse(PeerLeaseResponse response) {
         run(() -> core.onPeerResponse(response));
+    }
+
+    /** Processes a pong from a member's agent. Call on the loop thread. */
+    void onPong(String member) {
+        core.prober().onPong(member, ticker.nanos());
+        Future<?> scheduled = wakeTask;
+        if (!closed && scheduled != null) {
+            // The wake-up for a missing pong is no longer needed.
+            scheduled.cancel(false);
+            wakeTask = null;
+            scheduleWakeup();
+        }
     }
 
     /** Records that the epoch has been persisted. Call on the loop thread. */
@@ -332,6 +359,7 @@ public final class AgentLoop implements AutoCloseable {
     private void scheduleWakeup() {
         long now = ticker.nanos();
         long next = Math.min(Math.min(nextHeartbeatNanos, core.deadlineNanos(now)), watchdog.dueNanos(now));
+        next = Math.min(next, Math.min(nextStallProbeNanos, core.prober().dueNanos()));
         Future<?> scheduled = wakeTask;
         if (scheduled != null) {
             if (wakeNanos <= next) {
@@ -361,6 +389,7 @@ public final class AgentLoop implements AutoCloseable {
             step = core.nextStep(ticker.nanos(), wallClock.getAsLong());
         }
         long now = ticker.nanos();
+        probePrimary(now);
         boolean due = now >= nextHeartbeatNanos;
         if (core.hasProbed() && (due || core.hasUnreportedChange())) {
             sendHeartbeat(now, due);
@@ -373,11 +402,35 @@ public final class AgentLoop implements AutoCloseable {
                 peers.broadcast(request);
             }
             nextHeartbeatNanos = Math.max(nextHeartbeatNanos + toNanos(timing.heartbeatIntervalMillis()), now);
-            if (core.isProbeDue()) {
+            if (core.isProbeDue() && nextStallProbeNanos == Long.MAX_VALUE) {
                 probe();
             }
         }
         if (core.isPositionAwaited() && !probing) {
+            probe();
+        }
+    }
+
+    /** Sends the probes that detect a silent failure of the primary: to its host, or to the local server if that is the primary. */
+    private void probePrimary(long now) {
+        PrimaryProber prober = core.prober();
+        PrimaryProber.Probe probe = prober.nextProbe(now);
+        String member = prober.member();
+        if (probe == PrimaryProber.Probe.PING) {
+            peers.ping(member);
+        } else if (probe == PrimaryProber.Probe.CONNECT) {
+            peers.probeHost(member, () -> prober.onHostResponse(member, ticker.nanos()));
+            if (prober.isSuspecting()) {
+                probe();
+            }
+        }
+        long intervalNanos = Math.min(core.stallProbeIntervalNanos(), toNanos(timing.heartbeatIntervalMillis()));
+        if (intervalNanos == 0) {
+            nextStallProbeNanos = Long.MAX_VALUE;
+        } else if (nextStallProbeNanos == Long.MAX_VALUE) {
+            nextStallProbeNanos = now + intervalNanos;
+        } else if (now >= nextStallProbeNanos) {
+            nextStallProbeNanos = now + intervalNanos;
             probe();
         }
     }
@@ -415,9 +468,10 @@ public final class AgentLoop implements AutoCloseable {
             return;
         }
         probing = true;
+        int stallTimeoutMillis = core.stallProbeIntervalNanos() == 0 ? 0 : timing.suspicionTimeoutMillis();
         probeExecutor.execute(() -> {
             long startNanos = ticker.nanos();
-            Observation observation = observe();
+            Observation observation = observe(stallTimeoutMillis);
             post(() -> {
                 probing = false;
                 if (observation != null) {
@@ -444,8 +498,9 @@ public final class AgentLoop implements AutoCloseable {
         loggedUnreachableReason = reason;
     }
 
-    private @Nullable Observation observe() {
+    private @Nullable Observation observe(int stallTimeoutMillis) {
         try {
+            engine.setStallTimeout(Duration.ofMillis(stallTimeoutMillis));
             return engine.observe(Duration.ofMillis(timing.probeTimeoutMillis()));
         } catch (RuntimeException e) {
             LOG.error("server probe failed", e);
@@ -649,6 +704,7 @@ public final class AgentLoop implements AutoCloseable {
         CompletableFuture<Boolean> fenced = new CompletableFuture<>();
         long deadline = ticker.nanos() + timeout.toNanos();
         try {
+            awaitFullLease();
             eventLoop.execute(() -> {
                 try {
                     Step.Fence fence = closed ? null : core.fenceBeforeStop(ticker.nanos());
@@ -677,6 +733,24 @@ public final class AgentLoop implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return null;
+        }
+    }
+
+    /** Waits up to two heartbeat intervals for the leader to grant the full lease. */
+    private void awaitFullLease() throws InterruptedException, ExecutionException {
+        long deadline = ticker.nanos() + 2 * toNanos(timing.heartbeatIntervalMillis());
+        while (!closed && ticker.nanos() - deadline < 0) {
+            Future<Boolean> shortLease = eventLoop.submit(() -> {
+                boolean waiting = core.prepareStop();
+                if (waiting) {
+                    run(() -> {});
+                }
+                return waiting;
+            });
+            if (!shortLease.await(deadline - ticker.nanos(), TimeUnit.NANOSECONDS) || !shortLease.get()) {
+                return;
+            }
+            Thread.sleep(FULL_LEASE_POLL_MILLIS);
         }
     }
 

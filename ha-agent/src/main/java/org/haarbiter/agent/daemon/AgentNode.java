@@ -166,10 +166,12 @@ public final class AgentNode implements AutoCloseable {
                         timing.heartbeatIntervalMillis(),
                         REBUILD_RETRY_MILLIS,
                         timing.leaseMillis() / 2,
-                        timing.leaseMillis() - timing.fenceBudgetMillis(),
+                        timing.minLeaseMillis() - timing.fenceBudgetMillis(),
                         timing.leaseMillis(),
                         timing.maxClockDriftPerMille(),
-                        clientEvictionMillis),
+                        clientEvictionMillis,
+                        timing.minLeaseMillis(),
+                        timing.suspicionTimeoutMillis()),
                 new SecureRandom().nextLong(),
                 storedStamp,
                 handedOverNanos == Long.MIN_VALUE ? handedOverNanos : now + handedOverNanos,
@@ -201,7 +203,8 @@ public final class AgentNode implements AutoCloseable {
                     linkLoop,
                     Ticker.SYSTEM,
                     listener::onPeerRequest,
-                    listener::onPeerResponse);
+                    listener::onPeerResponse,
+                    listener::onPeerPong);
         } catch (IOException e) {
             linkLoop.close();
             if (handedOverNanos != Long.MIN_VALUE) {
@@ -218,7 +221,8 @@ public final class AgentNode implements AutoCloseable {
                         timing.heartbeatIntervalMillis(),
                         timing.probeTimeoutMillis(),
                         Math.max(AgentLoop.Timing.MIN_COMMAND_MILLIS, timing.leaseMillis()),
-                        timing.fenceBudgetMillis()),
+                        timing.fenceBudgetMillis(),
+                        timing.suspicionTimeoutMillis()),
                 Ticker.SYSTEM,
                 System::currentTimeMillis,
                 new AgentLoop.Masters() {
@@ -459,7 +463,8 @@ public final class AgentNode implements AutoCloseable {
         if (watchdogProblem != null) {
             problems.add(watchdogProblem);
         }
-        problems.addAll(peers.problems());
+        Goal goal = core.goal();
+        problems.addAll(peers.problems(goal != null && goal.role() == TargetRole.PRIMARY));
         for (LinkClient master : masters) {
             String failure = master.failure();
             if (!master.connected() && failure != null) {
@@ -533,6 +538,13 @@ public final class AgentNode implements AutoCloseable {
                     ? new PeerLeaseResponse(
                             request.member(), request.session(), request.round(), 0, false, "the agent is starting")
                     : currentLoop.onPeerRequest(request, isAtHost);
+        }
+
+        void onPeerPong(String member) {
+            AgentLoop currentLoop = loop;
+            if (currentLoop != null) {
+                currentLoop.onPong(member);
+            }
         }
 
         void onPeerResponse(PeerLeaseResponse response) {

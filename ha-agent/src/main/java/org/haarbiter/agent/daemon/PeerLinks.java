@@ -36,7 +36,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The links between the agents of one group. Every agent accepts links, and the primary's agent keeps one open to each
- * peer, so no connection has to be set up when the masters become unreachable. Confined to the agent's link thread.
+ * peer, so no connection has to be set up when the masters become unreachable. In a lossless group each replica's
+ * agent keeps one open to the primary's, to probe its host. Confined to the agent's link thread.
  */
 final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(PeerLinks.class);
@@ -54,6 +55,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     private final Ticker ticker;
     private final LinkServer server;
     private final Consumer<PeerLeaseResponse> responseHandler;
+    private final Consumer<String> pongHandler;
     private final TreeMap<String, LinkClient> peers = new TreeMap<>();
     private List<Peer> linkedPeers = List.of();
     private List<Peer> desiredPeers = List.of();
@@ -66,6 +68,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
      * @param requestHandler handles another agent's request; its second argument tests whether that agent is known to
      *     be at a given host
      * @param responseHandler handles another agent's response
+     * @param pongHandler receives the name of each member whose agent responds to a ping
      * @throws IOException if the address cannot be bound; the message includes the address
      */
     PeerLinks(
@@ -76,7 +79,8 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
             LinkLoop linkLoop,
             Ticker ticker,
             BiFunction<PeerLeaseRequest, Predicate<String>, PeerLeaseResponse> requestHandler,
-            Consumer<PeerLeaseResponse> responseHandler)
+            Consumer<PeerLeaseResponse> responseHandler,
+            Consumer<String> pongHandler)
             throws IOException {
         this.group = group;
         this.tls = tls;
@@ -84,6 +88,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         this.linkLoop = linkLoop;
         this.ticker = ticker;
         this.responseHandler = responseHandler;
+        this.pongHandler = pongHandler;
         this.server = new LinkServer(listen, tls, settings, linkLoop, ticker, new RequestListener(requestHandler));
         server.start();
     }
@@ -119,7 +124,7 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
                         settings,
                         linkLoop,
                         ticker,
-                        new ResponseListener(member, responseHandler));
+                        new ResponseListener(member, responseHandler, pongHandler));
                 link.start();
                 return link;
             });
@@ -143,16 +148,37 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
         LinkClient.sendToAll(peers.values(), request);
     }
 
-    /** The link failures that would fence this primary if the masters were lost now. */
-    List<Problem> problems() {
+    @Override
+    public void ping(String member) {
+        LinkClient link = peers.get(member);
+        if (link != null) {
+            link.ping();
+        }
+    }
+
+    @Override
+    public void probeHost(String member, Runnable onResponse) {
+        LinkClient link = peers.get(member);
+        if (link != null) {
+            link.probeHost(onResponse);
+        }
+    }
+
+    /**
+     * The link failures. A replica reports only a link that never worked, because the masters themselves notice that
+     * the primary's agent is down.
+     */
+    List<Problem> problems(boolean primary) {
         List<Problem> problems = new ArrayList<>();
         peers.forEach((member, link) -> {
             String failure = link.failure();
-            if (!link.connected() && failure != null) {
+            if (!link.connected() && failure != null && (primary || !link.wasConnected())) {
                 problems.add(Problem.warning(
                         ProblemCode.PEER_LINK_DOWN,
                         "The agent cannot reach a peer: " + failure
-                                + ". If all masters were lost now, this primary would be fenced.",
+                                + (primary
+                                        ? ". If all masters were lost now, this primary would be fenced."
+                                        : ". A loss of the primary's host may be detected only after the heartbeat timeout."),
                         "Start the agent of " + member + ", and check the network path to it."));
             }
         });
@@ -195,8 +221,14 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     }
 
     /** Receives one peer's responses. A peer may respond only for its own member. */
-    private record ResponseListener(String member, Consumer<PeerLeaseResponse> responseHandler)
+    private record ResponseListener(
+            String member, Consumer<PeerLeaseResponse> responseHandler, Consumer<String> pongHandler)
             implements LinkClientListener {
+        @Override
+        public void onPong() {
+            pongHandler.accept(member);
+        }
+
         @Override
         public void onConnected(HostPort remote) {
             LOG.info("connected to the agent at {}", remote);

@@ -26,13 +26,37 @@ public final class CpuActivityMonitor {
 
     private String instance = "";
     private long requestedNanos;
-    private long cpuMillis = -1;
+    private long cpuNanos = -1;
+
+    // The latest sample since the request, and for how long the CPU time had been unchanged by then.
+    private long sampledNanos;
+    private long sampledCpuNanos = -1;
+    private long idleNanos;
 
     /** Records that a request is being sent to this server. */
     public void onRequest(WatchedProcess server, long nowNanos) {
         instance = server.instance();
         requestedNanos = nowNanos;
-        cpuMillis = server.cpuMillis();
+        cpuNanos = server.cpuNanos();
+        sampledNanos = nowNanos;
+        sampledCpuNanos = cpuNanos;
+        idleNanos = 0;
+    }
+
+    /**
+     * Samples the CPU time of a server that has not responded yet. Returns true if it has used none at all for the
+     * timeout, and is not waiting for a CPU or a disk.
+     *
+     * @param maxStepNanos the longest time between two calls that counts; the rest is a pause of this agent
+     */
+    public boolean isStalled(WatchedProcess server, long timeoutNanos, long maxStepNanos, long nowNanos) {
+        long currentNanos = server.cpuNanos();
+        boolean idle = currentNanos >= 0 && currentNanos == sampledCpuNanos;
+        idleNanos = idle ? idleNanos + Math.min(nowNanos - sampledNanos, maxStepNanos) : 0;
+        sampledNanos = nowNanos;
+        sampledCpuNanos = currentNanos;
+        // A thread may have run while the threads were being read.
+        return idleNanos >= timeoutNanos && server.isBlocked() && server.cpuNanos() == currentNanos;
     }
 
     /**
@@ -45,9 +69,8 @@ public final class CpuActivityMonitor {
         if (server.isStopped()) {
             return probeTimeoutMillis;
         }
-        if (server.instance().equals(instance) && cpuMillis >= 0) {
-            long usedCpuMillis = server.cpuMillis() - cpuMillis;
-            if (usedCpuMillis * 100 * 1_000_000 >= (nowNanos - requestedNanos) * BUSY_PERCENT) {
+        if (server.instance().equals(instance) && cpuNanos >= 0) {
+            if ((server.cpuNanos() - cpuNanos) * 100 >= (nowNanos - requestedNanos) * BUSY_PERCENT) {
                 return Math.max(probeTimeoutMillis, busyTimeoutMillis);
             }
         }

@@ -70,6 +70,13 @@ final class LibC {
 
     static native int geteuid();
 
+    static native int clock_gettime(int clock, Pointer timespec) throws LastErrorException;
+
+    /** The ID of the clock that counts a process's CPU time, as clock_getcpuclockid(3) computes it on Linux. */
+    static int cpuClockOf(int pid) {
+        return (~pid << 3) | 2;
+    }
+
     static native long syscall(long number, long first, long second, long third, long fourth) throws LastErrorException;
 
     /** The meaning of the errno, for a message. */

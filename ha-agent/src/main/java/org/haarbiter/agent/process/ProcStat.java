@@ -88,6 +88,16 @@ final class ProcStat {
         return state == 'T' || state == 't';
     }
 
+    /** True if the task is running or waiting for a CPU. */
+    boolean isRunnable() {
+        return state == 'R';
+    }
+
+    /** True if the task is in an uninterruptible wait, usually for a disk. */
+    boolean isUninterruptible() {
+        return state == 'D';
+    }
+
     /** True if only the process's entry is left: its files are closed, and its parent may have started another process. */
     boolean hasFullyExited() {
         return (state == 'Z' || state == 'X') && threads <= 1;

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,8 +29,6 @@ import org.slf4j.LoggerFactory;
 public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private static final int INIT_PID = 1;
     private static final int STAT_BYTES = 1024;
-    private static final int USER_TIME_FIELD = 14;
-    private static final int SYSTEM_TIME_FIELD = 15;
     /**
      * The length of the clock tick in which the kernel reports CPU time to user space. It is the same on every host.
      */
@@ -45,6 +44,7 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     private final String instance;
     private final @Nullable Problem killProblem;
     private final Memory pollFds = new Memory(16);
+    private final Memory timespec = new Memory(2L * Long.BYTES);
     private final Memory statMemory = new Memory(STAT_BYTES);
     private final ByteBuffer statText = statMemory.getByteBuffer(0, STAT_BYTES);
     private final ProcStat stat = new ProcStat();
@@ -285,17 +285,35 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     }
 
     @Override
-    public long cpuMillis() {
+    public synchronized long cpuNanos() {
         try {
-            String line = Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
-            // The command name may contain spaces and parentheses; it ends at the last ')'. The state is the third
-            // field.
-            String[] fields = line.substring(line.lastIndexOf(')') + 2).split(" ", -1);
-            return (Long.parseLong(fields[USER_TIME_FIELD - 3]) + Long.parseLong(fields[SYSTEM_TIME_FIELD - 3]))
-                    * TICK_MILLIS;
-        } catch (IOException e) {
+            LibC.clock_gettime(LibC.cpuClockOf(pid), timespec);
+            return timespec.getLong(0) * 1_000_000_000 + timespec.getLong(Long.BYTES);
+        } catch (LastErrorException e) {
             return -1;
         }
+    }
+
+    @Override
+    public boolean isBlocked() {
+        ProcStat thread = new ProcStat();
+        int threads = 0;
+        int uninterruptible = 0;
+        try (DirectoryStream<Path> tasks = Files.newDirectoryStream(Path.of("/proc/" + pid + "/task"))) {
+            for (Path task : tasks) {
+                byte[] text = Files.readAllBytes(task.resolve("stat"));
+                if (!thread.parse(ByteBuffer.wrap(text), text.length) || thread.isRunnable()) {
+                    return false;
+                }
+                threads++;
+                uninterruptible += thread.isUninterruptible() ? 1 : 0;
+            }
+        } catch (IOException | DirectoryIteratorException e) {
+            // A thread has exited, so the process is not blocked.
+            return false;
+        }
+        // The freezer of cgroup v1 shows all threads as uninterruptible; a disk blocks only some.
+        return uninterruptible == 0 || (threads > 1 && uninterruptible == threads);
     }
 
     /**

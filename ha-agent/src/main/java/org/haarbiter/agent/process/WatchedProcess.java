@@ -24,6 +24,9 @@ public interface WatchedProcess {
     /** True if a signal has stopped the process. It does not run until it receives SIGCONT. */
     boolean isStopped();
 
-    /** The CPU time of all threads of the process, in ms; -1 if it cannot be read. */
-    long cpuMillis();
+    /** The CPU time of all threads of the process, in ns; -1 if it cannot be read. */
+    long cpuNanos();
+
+    /** True if no thread is runnable or waits for a disk. False if that cannot be determined. Reads a file for each thread. */
+    boolean isBlocked();
 }

@@ -17,7 +17,7 @@ class PeerLeaseGrantorTest {
 
     private final PeerLeaseGrantor grantor = new PeerLeaseGrantor(
             new MemberIdentity("shop", "b", "", new HostPort("10.0.1.22", 3306), new HostPort("10.0.1.22", 7500), true),
-            new AgentTimeouts(1, 1, 1, 1, 1, 1, MAX_LEASE_MILLIS, 10, 0),
+            new AgentTimeouts(1, 1, 1, 1, 1, 1, MAX_LEASE_MILLIS, 10, 0, MAX_LEASE_MILLIS, 0),
             MAX_LEASE_MILLIS,
             0,
             0);

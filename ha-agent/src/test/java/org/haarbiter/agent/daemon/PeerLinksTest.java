@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
@@ -44,7 +45,8 @@ class PeerLinksTest {
                         loop,
                         Ticker.SYSTEM,
                         (request, isAtHost) -> response("db1", request),
-                        accepted::add)) {
+                        accepted::add,
+                        member -> {})) {
             server.start();
             PeerList list = new PeerList(List.of(new Peer("db2", attacker)), true);
             for (long round = 1; accepted.size() < 5; round++) {
@@ -53,6 +55,40 @@ class PeerLinksTest {
                 TimeUnit.MILLISECONDS.sleep(20);
             }
             assertThat(accepted).extracting(PeerLeaseResponse::member).containsOnly("db2");
+        }
+    }
+
+    @Test
+    @Timeout(60)
+    void hostRespondsToProbesWithAndWithoutItsAgent() throws Exception {
+        LinkSettings settings = LinkSettings.forPeers(Timing.Profile.NORMAL.timing());
+        Semaphore pongs = new Semaphore(0);
+        Semaphore responses = new Semaphore(0);
+        HostPort primary = FreeEndpoint.at(HOST);
+        try (LinkLoop loop = new LinkLoop();
+                PeerLinks links = new PeerLinks(
+                        "shop",
+                        FreeEndpoint.at(HOST),
+                        null,
+                        settings,
+                        loop,
+                        Ticker.SYSTEM,
+                        (request, isAtHost) -> response("db2", request),
+                        response -> {},
+                        member -> pongs.release())) {
+            try (LinkServer server =
+                    new LinkServer(primary, null, settings, 1, Ticker.SYSTEM, new ImpersonatingPeer("db1", "db1"))) {
+                server.start();
+                while (!pongs.tryAcquire(3, 20, TimeUnit.MILLISECONDS)) {
+                    links.update(new PeerList(List.of(new Peer("db1", primary)), false));
+                    links.ping("db1");
+                }
+                links.probeHost("db1", responses::release);
+                responses.acquire();
+            }
+            links.probeHost("db1", responses::release);
+            responses.acquire();
+            assertThat(links.problems(false)).isEmpty();
         }
     }
 

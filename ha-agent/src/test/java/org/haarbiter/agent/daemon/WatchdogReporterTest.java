@@ -38,11 +38,11 @@ class WatchdogReporterTest {
         assertThat(message(1_000, null, NORMAL))
                 .isEqualTo(
                         "protected: if this agent exits or hangs, its server is fenced within 2000 ms (watchdog 1000,"
-                                + " hook 1000), before its lease of 3000 ms expires, provided that the masters were responding until then");
+                                + " hook 1000), before its lease of 2250 ms expires, provided that the masters were responding until then");
         assertThat(message(250, null, fast))
                 .startsWith("protected too late: ")
                 .contains("within 1250 ms", "100 ms exceeds the lease of 1000 ms. Lower WatchdogSec");
-        assertThat(message(500, null, new Timing(250, 1500, 4000, 1800, 10, 250, 1500, 2, 1000)))
+        assertThat(message(500, null, new Timing(250, 1500, 4000, 1800, 10, 250, 1500, 2, 1000, 4000, 250)))
                 .endsWith("within 1500 ms (watchdog 500, hook 1000), which is within fence-budget-millis");
         assertThat(message(1_000, "its unit has no hook", NORMAL))
                 .isEqualTo("not protected against an agent exit: its unit has no hook");
@@ -61,10 +61,10 @@ class WatchdogReporterTest {
 
     @Test
     void classifiesWatchdogStatusAtBoundaries() {
-        assertThat(WatchdogReporter.status(1_750, true, NORMAL))
-                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_750));
-        assertThat(WatchdogReporter.status(1_751, true, NORMAL))
-                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.LATE, 2_751));
+        assertThat(WatchdogReporter.status(1_000, true, NORMAL))
+                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_000));
+        assertThat(WatchdogReporter.status(1_001, true, NORMAL))
+                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.LATE, 2_001));
         assertThat(WatchdogReporter.status(0, true, NORMAL))
                 .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.STOP_HOOK, 0));
         assertThat(WatchdogReporter.status(1_000, false, NORMAL))

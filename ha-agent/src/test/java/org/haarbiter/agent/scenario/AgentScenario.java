@@ -75,7 +75,12 @@ final class AgentScenario {
             return;
         }
         AgentCore agent = core == null
-                ? start(new AgentTimeouts(250, 50, 500, 30_000, 500, 2_000, 3_000, 10, 0), 0, Long.MIN_VALUE, "", true)
+                ? start(
+                        new AgentTimeouts(250, 50, 500, 30_000, 500, 2_000, 3_000, 10, 0, 3_000, 0),
+                        0,
+                        Long.MIN_VALUE,
+                        "",
+                        true)
                 : core;
         switch (line.verb()) {
             case "probe" -> probe(line, agent);
@@ -217,7 +222,7 @@ final class AgentScenario {
             }
         }
         start(
-                new AgentTimeouts(slack, slack / 5, retry, 30_000, 500, confirmTimeout, 3_000, 10, eviction),
+                new AgentTimeouts(slack, slack / 5, retry, 30_000, 500, confirmTimeout, 3_000, 10, eviction, 3_000, 0),
                 knownEpoch,
                 leaseEnd,
                 completeInstance,

@@ -24,7 +24,8 @@ import org.jspecify.annotations.Nullable;
  * @param sendsAcks true if a replica acknowledges what it receives
  * @param primaryPosition the primary's last reported position; null if unknown. A replica that lost acknowledged
  *     transactions in a restart is complete again once it covers this position
- * @param peers the members that may extend a primary's lease when no master does
+ * @param peers the agents to keep links to. For a primary, the members that may extend its lease when no master does.
+ *     For a replica, the primary if its host is to be probed
  * @param reason an explanation for the operator
  * @param otherMembers the addresses of the group's other members, by name, for the agent's periodic connectivity check
  * @param stamp the latest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted

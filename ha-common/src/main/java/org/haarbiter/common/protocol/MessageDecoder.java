@@ -433,7 +433,10 @@ public final class MessageDecoder {
                 nonNegative("report.peer_lease_status.persisted_epoch", message.getPersistedEpoch()),
                 message.getLeaseGranted(),
                 nonNegativeOrUnknown("report.peer_lease_status.last_request_millis", message.getLastRequestMillis()),
-                stamp("report.peer_lease_status.stamp", message.getStamp()));
+                stamp("report.peer_lease_status.stamp", message.getStamp()),
+                nonNegative("report.peer_lease_status.requested_lease_millis", message.getRequestedLeaseMillis()),
+                nonNegative(
+                        "report.peer_lease_status.primary_unreachable_epoch", message.getPrimaryUnreachableEpoch()));
     }
 
     private static EpochStamp stamp(String field, EpochStampMessage message) throws WireException {

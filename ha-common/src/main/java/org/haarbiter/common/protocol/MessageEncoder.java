@@ -163,7 +163,9 @@ public final class MessageEncoder {
                 .setPersistedEpoch(peerLeaseStatus.persistedEpoch())
                 .setLeaseGranted(peerLeaseStatus.leaseGranted())
                 .setLastRequestMillis(peerLeaseStatus.lastRequestMillis())
-                .setStamp(encode(peerLeaseStatus.stamp()));
+                .setStamp(encode(peerLeaseStatus.stamp()))
+                .setRequestedLeaseMillis(peerLeaseStatus.requestedLeaseMillis())
+                .setPrimaryUnreachableEpoch(peerLeaseStatus.primaryUnreachableEpoch());
         HostPort agent = peerLeaseStatus.agent();
         if (agent != null) {
             message.setAgent(encode(agent));

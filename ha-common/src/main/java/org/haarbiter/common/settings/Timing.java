@@ -13,6 +13,9 @@ package org.haarbiter.common.settings;
  * @param probeTimeoutMillis a server that has not responded for this long is considered hung
  * @param processPollIntervalMillis how often the agent polls the state of the server process
  * @param electionTimeoutMillis the masters start an election after this long without a leader
+ * @param minLeaseMillis the lease of a primary that a failover must wait for, unless its agent needs the full lease
+ * @param suspicionTimeoutMillis a primary is suspected after this long if its host responds to nothing, or none of its
+ *     threads runs; 0 leaves that to the heartbeat and probe timeouts
  */
 public record Timing(
         int heartbeatIntervalMillis,
@@ -23,7 +26,12 @@ public record Timing(
         int replicaWaitMillis,
         int probeTimeoutMillis,
         int processPollIntervalMillis,
-        int electionTimeoutMillis) {
+        int electionTimeoutMillis,
+        int minLeaseMillis,
+        int suspicionTimeoutMillis) {
+
+    /** Below this, the probes would be at most 10 ms apart. */
+    private static final int MIN_SUSPICION_TIMEOUT_MILLIS = 50;
 
     /** Presets of consistent values. */
     public enum Profile {
@@ -37,9 +45,9 @@ public record Timing(
         /** The profile's values. */
         public Timing timing() {
             return switch (this) {
-                case FAST -> new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500);
-                case NORMAL -> new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000);
-                case WAN -> new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000);
+                case FAST -> new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500, 1000, 250);
+                case NORMAL -> new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000, 2250, 250);
+                case WAN -> new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000, 6000, 1000);
             };
         }
     }
@@ -50,21 +58,35 @@ public record Timing(
      */
     public static Timing read(SettingsSection section) {
         Timing base = section.oneOf("profile", Profile.NORMAL).timing();
+        int interval = section.intAt("heartbeat-interval-millis", base.heartbeatIntervalMillis, 10, 60_000);
+        int lease = section.intAt("lease-millis", base.leaseMillis, 40, 600_000);
+        int fenceBudget = section.intAt("fence-budget-millis", base.fenceBudgetMillis, 10, 300_000);
+        // An operator who sets the lease gets that lease.
+        int minLease = section.has("lease-millis")
+                ? lease
+                : Math.min(lease, Math.max(base.minLeaseMillis, shortestLeaseMillis(interval, fenceBudget)));
         Timing timing = new Timing(
-                section.intAt("heartbeat-interval-millis", base.heartbeatIntervalMillis, 10, 60_000),
+                interval,
                 section.intAt("heartbeat-timeout-millis", base.heartbeatTimeoutMillis, 30, 600_000),
-                section.intAt("lease-millis", base.leaseMillis, 40, 600_000),
-                section.intAt("fence-budget-millis", base.fenceBudgetMillis, 10, 300_000),
+                lease,
+                fenceBudget,
                 section.intAt("max-clock-drift-per-mille", base.maxClockDriftPerMille, 0, 500),
                 section.intAt("replica-wait-millis", base.replicaWaitMillis, 0, 60_000),
                 section.intAt("probe-timeout-millis", base.probeTimeoutMillis, 50, 600_000),
                 section.intAt("process-poll-interval-millis", base.processPollIntervalMillis, 1, 1000),
-                section.intAt("election-timeout-millis", base.electionTimeoutMillis, 100, 60_000));
+                section.intAt("election-timeout-millis", base.electionTimeoutMillis, 100, 60_000),
+                section.intAt("min-lease-millis", minLease, 40, 600_000),
+                section.intAt("suspicion-timeout-millis", base.suspicionTimeoutMillis, 0, 600_000));
         timing.check(section);
         return timing;
     }
 
-    /** A copy with this fence budget, capped at the maximum that the lease allows. */
+    /** The shortest lease that meets the constraints of {@link #check}. */
+    private static int shortestLeaseMillis(int intervalMillis, int fenceBudgetMillis) {
+        return Math.max(2 * fenceBudgetMillis + 1, Math.max(fenceBudgetMillis, intervalMillis) + 3 * intervalMillis);
+    }
+
+    /** A copy with this fence budget, capped at the maximum that the lease allows. It never shortens the lease. */
     public Timing withFenceBudgetMillis(int desired) {
         int max = Math.min((leaseMillis - 1) / 2, leaseMillis - 3 * heartbeatIntervalMillis);
         return new Timing(
@@ -76,7 +98,9 @@ public record Timing(
                 replicaWaitMillis,
                 probeTimeoutMillis,
                 processPollIntervalMillis,
-                electionTimeoutMillis);
+                electionTimeoutMillis,
+                leaseMillis,
+                suspicionTimeoutMillis);
     }
 
     private void check(SettingsSection section) {
@@ -107,6 +131,18 @@ public record Timing(
                 leaseMillis,
                 "must be at least fence-budget-millis + 3 x heartbeat-interval-millis = "
                         + (fenceBudgetMillis + 3 * heartbeatIntervalMillis));
+        int shortestLease = shortestLeaseMillis(heartbeatIntervalMillis, fenceBudgetMillis);
+        section.check(
+                minLeaseMillis == leaseMillis || (minLeaseMillis >= shortestLease && minLeaseMillis < leaseMillis),
+                "min-lease-millis",
+                minLeaseMillis,
+                "must be from " + shortestLease
+                        + ", which the heartbeat interval and the fence budget need, to lease-millis = " + leaseMillis);
+        section.check(
+                suspicionTimeoutMillis == 0 || suspicionTimeoutMillis >= MIN_SUSPICION_TIMEOUT_MILLIS,
+                "suspicion-timeout-millis",
+                suspicionTimeoutMillis,
+                "must be 0 or at least " + MIN_SUSPICION_TIMEOUT_MILLIS);
     }
 
     private static void atLeast(

@@ -4,8 +4,10 @@ import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
+import io.netty.channel.ConnectTimeoutException;
 import io.netty.channel.EventLoop;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.channel.socket.nio.NioSocketChannel;
@@ -13,8 +15,10 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.NetUtil;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.net.UnknownHostException;
 import java.util.Collection;
 import java.util.List;
@@ -87,6 +91,9 @@ public final class LinkClient implements AutoCloseable {
 
     private volatile boolean connected;
     private volatile @Nullable String failure;
+
+    /** The address at which the peer last responded; null if it never has. */
+    private volatile @Nullable SocketAddress connectedAddress;
 
     // Confined to the event loop.
     private boolean closed;
@@ -182,6 +189,51 @@ public final class LinkClient implements AutoCloseable {
         if (mailbox.put(outgoing)) {
             Frames.execute(loop, this::flush);
         }
+    }
+
+    /** Sends a ping, unless the link is down or congested. */
+    public void ping() {
+        Frames.execute(loop, () -> {
+            Channel current = readyChannel;
+            if (current != null && current.isWritable()) {
+                Frames.send(current, MessageEncoder.ping());
+            }
+        });
+    }
+
+    /**
+     * Tests whether the peer's host responds, with a separate TCP connection that carries no data. Does nothing unless
+     * the link was up before.
+     *
+     * @param onResponse runs on the event loop if the host accepts or refuses the connection within the connect timeout
+     */
+    public void probeHost(Runnable onResponse) {
+        Frames.execute(loop, () -> {
+            if (connectedAddress == null || closed) {
+                return;
+            }
+            ChannelFuture attempt = new Bootstrap()
+                    .group(loop)
+                    .channel(NioSocketChannel.class)
+                    .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, settings.connectMillis())
+                    // Close with a reset, which leaves no socket in TIME_WAIT.
+                    .option(ChannelOption.SO_LINGER, 0)
+                    .handler(new ChannelInboundHandlerAdapter())
+                    .connect(connectedAddress, linkLoop.localAddress());
+            attempt.addListener(done -> {
+                var unused = attempt.channel().close();
+                Throwable cause = done.cause();
+                if (cause == null
+                        || (cause instanceof ConnectException && !(cause instanceof ConnectTimeoutException))) {
+                    onResponse.run();
+                }
+            });
+        });
+    }
+
+    /** Whether the peer has sent a frame on any connection. */
+    public boolean wasConnected() {
+        return connectedAddress != null;
     }
 
     /** Closes the link permanently. The listener may still receive {@code onDisconnected}. */
@@ -489,6 +541,7 @@ public final class LinkClient implements AutoCloseable {
                 case PONG -> {
                     baseHeartbeat = frame.getPong().getBaseMissing() ? null : baseHeartbeat;
                     onFrameReceived();
+                    listener.onPong();
                 }
                 case HEARTBEAT, DELTA_HEARTBEAT, PEER_LEASE_REQUEST, PING, BODY_NOT_SET ->
                     throw new WireException("frame: " + frame.getBodyCase() + " (must be a response or a pong)");
@@ -499,6 +552,7 @@ public final class LinkClient implements AutoCloseable {
             frameReceived = true;
             if (!connected) {
                 connected = true;
+                connectedAddress = readyChannel == null ? connectedAddress : readyChannel.remoteAddress();
                 backoffMillis = MIN_BACKOFF_MILLIS;
                 if (failure != null) {
                     LOG.info("link to {} {}: connected again", peerLabel, remote);

@@ -25,6 +25,9 @@ public interface LinkClientListener {
      */
     void onDisconnected(HostPort remote, String reason);
 
+    /** Called for each response to a ping. */
+    default void onPong() {}
+
     /** Delivers a roster, which may be outdated. Only a link to a master may act on it. */
     default void onRoster(Roster roster) {}
 }

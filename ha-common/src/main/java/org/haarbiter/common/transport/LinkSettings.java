@@ -36,7 +36,7 @@ public record LinkSettings(
     /** The burst allowed between agent and master: a minute's heartbeats in the fast profile. */
     private static final int FRAME_BURST = 1_000;
 
-    /** The burst allowed between a group's agents, whose links are idle while a master responds. */
+    /** The burst allowed between a group's agents, which send little more than pings while a master responds. */
     private static final int PEER_FRAME_BURST = 100;
 
     /**

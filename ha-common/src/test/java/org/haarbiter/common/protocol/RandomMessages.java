@@ -94,7 +94,15 @@ public final class RandomMessages {
                 new MemberReport.DataStatus(
                         random.nextBoolean(), random.nextBoolean(), text(200), random.nextBoolean()),
                 random.nextInt(200),
-                new PeerLeaseStatus(orNull(hostPort()), names(), count(), random.nextBoolean(), count() - 1, stamp()),
+                new PeerLeaseStatus(
+                        orNull(hostPort()),
+                        names(),
+                        count(),
+                        random.nextBoolean(),
+                        count() - 1,
+                        stamp(),
+                        count(),
+                        count()),
                 new WatchdogStatus(pick(WatchdogStatus.Kind.values()), random.nextInt(100_000)),
                 kind.streamed() ? orNull(node()) : null,
                 random.nextBoolean()

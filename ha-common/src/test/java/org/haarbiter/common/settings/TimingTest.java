@@ -10,9 +10,10 @@ import org.junit.jupiter.params.provider.EnumSource;
 class TimingTest {
     @Test
     void profilesMatchDocumentation() {
-        assertThat(read("profile: fast")).isEqualTo(new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500));
-        assertThat(read("")).isEqualTo(new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000));
-        assertThat(read("profile: wan")).isEqualTo(new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000));
+        assertThat(read("profile: fast")).isEqualTo(new Timing(100, 500, 1000, 200, 10, 100, 500, 1, 500, 1000, 250));
+        assertThat(read("")).isEqualTo(new Timing(250, 1500, 3000, 500, 10, 250, 1500, 2, 1000, 2250, 250));
+        assertThat(read("profile: wan"))
+                .isEqualTo(new Timing(1000, 6000, 10_000, 1000, 10, 1000, 6000, 5, 3000, 6000, 1000));
     }
 
     @ParameterizedTest
@@ -25,7 +26,7 @@ class TimingTest {
     @Test
     void singleValuesOverrideTheProfile() {
         assertThat(read("profile: fast\nheartbeat-timeout-millis: 600\nmax-clock-drift-per-mille: 20"))
-                .isEqualTo(new Timing(100, 600, 1000, 200, 20, 100, 500, 1, 500));
+                .isEqualTo(new Timing(100, 600, 1000, 200, 20, 100, 500, 1, 500, 1000, 250));
     }
 
     @Test
@@ -41,6 +42,18 @@ class TimingTest {
                 .hasMessageContaining(
                         "t:2: lease-millis: 800 (must be at least fence-budget-millis + 3 x heartbeat-interval-millis"
                                 + " = 849)");
+    }
+
+    @Test
+    void shortLeaseFollowsTheOtherSettings() {
+        assertThat(read("lease-millis: 5000").minLeaseMillis()).isEqualTo(5000);
+        assertThat(read("lease-millis: 5000\nmin-lease-millis: 2000").minLeaseMillis())
+                .isEqualTo(2000);
+        assertThat(read("fence-budget-millis: 1400").minLeaseMillis()).isEqualTo(2801);
+        assertThatThrownBy(() -> read("min-lease-millis: 1200")).hasMessageContaining("1200 (must be from 1250,");
+        assertThatThrownBy(() -> read("min-lease-millis: 3001")).hasMessageContaining("to lease-millis = 3000");
+        assertThatThrownBy(() -> read("suspicion-timeout-millis: 5"))
+                .hasMessageContaining("5 (must be 0 or at least 50)");
     }
 
     @Test

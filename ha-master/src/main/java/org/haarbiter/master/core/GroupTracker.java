@@ -478,7 +478,12 @@ final class GroupTracker {
     /** Records that a lease was granted in response to a heartbeat that arrived at this time. */
     void recordLeaseGrant(String member, Goal goal, long arrivedNanos) {
         Group group = adopted;
-        leaseGrantedNanos.merge(member, arrivedNanos, Math::max);
+        // A shorter lease is recorded as a full one that began earlier. The first counts as full, because the member
+        // may
+        // still hold one from the arbiter cluster that the group has moved from.
+        long shortenedNanos =
+                leaseGrantedNanos.containsKey(member) ? Timeouts.nanos(timeouts.leaseMillis() - goal.leaseMillis()) : 0;
+        leaseGrantedNanos.merge(member, arrivedNanos - shortenedNanos, Math::max);
         writeAvailability.onLeaseGranted(arrivedNanos);
         if (group != null && goal.requiredAcks() < group.desiredAcks()) {
             acksLoweredNanos = Math.max(acksLoweredNanos, arrivedNanos);

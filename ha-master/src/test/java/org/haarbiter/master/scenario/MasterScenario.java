@@ -1,5 +1,6 @@
 package org.haarbiter.master.scenario;
 
+import org.haarbiter.common.model.TargetRole;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -1056,7 +1057,7 @@ final class MasterScenario {
                         : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())
                 + (goal.peers().peers().isEmpty()
                         ? ""
-                        : ", peers " + goal.peers().names()
+                        : goal.role() == TargetRole.REPLICA ? ", probes " + goal.peers().names() : ", peers " + goal.peers().names()
                                 + (goal.peers().leaseEnabled()
                                         ? " (peer lease enabled)"
                                         : " (peer lease not enabled yet)"))

@@ -40,7 +40,7 @@ final class ScenarioAgent {
     static final String SETTINGS =
             "state, detail, restart, session, connected, max-loss, unconfirmed, prior, slack, rolled-back, empty,"
                     + " accepts-reads, site, version, uncloned, maxmemory, over-maxmemory, engine, address, writable, source,"
-                    + " probed, receiving, applying, source-last-seen, lag, received, applied, sealed-epoch, fenced-epoch,"
+                    + " probed, receiving, applying, source-last-seen, primary-unreachable-epoch, requested-lease, lag, received, applied, sealed-epoch, fenced-epoch,"
                     + " accepted-epoch, writable-epoch, sync-replicas, connections, required-acks, commit-wait, problem-code,"
                     + " history-complete, peer-listener, persisted-epoch, has-stamp, foreign-epoch, peer-lease-granted,"
                     + " rebuilding, errant, blocker, blocker-code, virtual-ip, unsupported, disk-full, warning, info, unreachable, denied, purged,"
@@ -74,6 +74,8 @@ final class ScenarioAgent {
     private boolean receiving;
     private boolean applying = true;
     private long sourceLastSeenMillis = -1;
+    private long primaryUnreachableEpoch;
+    private long requestedLeaseMillis;
     private boolean sourceLost;
     private long lagMillis;
     private String received = "a:1-100";
@@ -271,6 +273,8 @@ final class ScenarioAgent {
             case "probed" -> probed = line.yesOrNo(value, setting);
             case "receiving" -> receiving = line.yesOrNo(value, setting);
             case "applying" -> applying = line.yesOrNo(value, setting);
+            case "primary-unreachable-epoch" -> primaryUnreachableEpoch = line.number(value, "an epoch");
+            case "requested-lease" -> requestedLeaseMillis = line.millis(value, "a lease");
             case "source-last-seen" ->
                 sourceLastSeenMillis = line.millis(value, "the time since the last contact with the source");
             case "lag" -> lagMillis = line.millis(value, "a lag");
@@ -547,7 +551,10 @@ final class ScenarioAgent {
                         rememberedEpoch,
                         leaseGranted,
                         leaseRequestMillis,
-                        stamp)
-                : new PeerLeaseStatus(null, List.of(), 0, false, -1, stamp);
+                        stamp,
+                        requestedLeaseMillis,
+                        primaryUnreachableEpoch)
+                : new PeerLeaseStatus(
+                        null, List.of(), 0, false, -1, stamp, requestedLeaseMillis, primaryUnreachableEpoch);
     }
 }

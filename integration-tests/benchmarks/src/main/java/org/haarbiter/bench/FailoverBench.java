@@ -284,7 +284,7 @@ public final class FailoverBench implements Callable<Integer> {
         Path workDir = baseline == Baseline.CONTAINERS
                 ? WorkDirectories.deleteAtExit(Files.createTempDirectory("ha-arbiter-bench-"))
                 : WorkDirectories.createTemporary("ha-arbiter-bench-");
-        TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault == Fault.PARTITION)
+        TestClusterSpec spec = TestClusterSpec.of(engine, workDir, fault.needsSeparateHosts())
                 .withProfile(profileName())
                 .withMembers(members())
                 .withNodes(nodes);
@@ -337,6 +337,7 @@ public final class FailoverBench implements Callable<Integer> {
         if (baseline == Baseline.CONTAINERS
                 && (engine == TestClusterSpec.Engine.ELASTICSEARCH
                         || fault == Fault.SWITCHOVER
+                        || fault == Fault.POWER_LOSS
                         || members() != ComposeStack.MEMBERS
                         || client() != FailoverRun.Client.DNS
                         || profile != Timing.Profile.NORMAL
@@ -371,9 +372,9 @@ public final class FailoverBench implements Callable<Integer> {
         if (runs < 1) {
             return Optional.of("--runs: " + runs + " (must be 1 or more)");
         }
-        if (engine == TestClusterSpec.Engine.ELASTICSEARCH && fault == Fault.PARTITION) {
-            return Optional.of(
-                    "--fault partition: not supported, because all nodes share one network namespace (--engine is elasticsearch)");
+        if (engine == TestClusterSpec.Engine.ELASTICSEARCH && fault.needsSeparateHosts()) {
+            return Optional.of("--fault " + fault.label()
+                    + ": not supported, because all nodes share one network namespace (--engine is elasticsearch)");
         }
         return Demo.validateWait(engine, waitReplicas);
     }

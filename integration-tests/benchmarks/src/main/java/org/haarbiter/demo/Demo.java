@@ -62,7 +62,7 @@ public final class Demo implements Callable<Integer> {
 
     @Option(
             names = "--fault",
-            description = "kill, hang or partition",
+            description = "kill, hang, partition or power-loss",
             defaultValue = "kill",
             converter = FaultConverter.class)
     private Fault fault = Fault.KILL;
@@ -110,18 +110,18 @@ public final class Demo implements Callable<Integer> {
             System.err.println(error.get());
             return CommandLine.ExitCode.USAGE;
         }
-        boolean separateHosts = fault == Fault.PARTITION;
+        boolean separateHosts = fault.needsSeparateHosts();
         if (separateHosts && VirtualNetwork.unavailableReason().isPresent()) {
-            System.err.println(
-                    "--fault partition: " + VirtualNetwork.unavailableReason().get());
+            System.err.println("--fault " + fault.label() + ": "
+                    + VirtualNetwork.unavailableReason().get());
             return 1;
         }
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-demo-");
         log("work directory: " + workDir);
         boolean elasticsearch = engine == TestClusterSpec.Engine.ELASTICSEARCH;
         if (elasticsearch && separateHosts) {
-            System.err.println(
-                    "--fault partition: not supported with elasticsearch, whose nodes share one network namespace");
+            System.err.println("--fault " + fault.label()
+                    + ": not supported with elasticsearch, whose nodes share one network namespace");
             return CommandLine.ExitCode.USAGE;
         }
         int rate = elasticsearch ? DOCUMENTS_PER_SECOND : WRITES_PER_SECOND;

@@ -6,6 +6,7 @@ import java.util.function.Consumer;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.MemberIdentity;
+import org.haarbiter.agent.core.PrimaryProber;
 import org.haarbiter.agent.core.ServerHealth;
 import org.haarbiter.agent.core.Step;
 import org.haarbiter.agent.engine.EngineCapabilities;
@@ -42,7 +43,9 @@ final class SimAgent extends SimAgentProcess {
     private static final long RECHECK_INTERVAL = 20_000_000;
     private static final long READ_ONLY_TIMEOUT = 1_000_000_000;
     private static final long PROBE_TIMEOUT = 150_000_000;
-    static final AgentTimeouts TIMEOUTS = new AgentTimeouts(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000);
+    static final AgentTimeouts TIMEOUTS = new AgentTimeouts(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000, 1_000, 0);
+    private static final AgentTimeouts EARLY_DETECTION_TIMEOUTS =
+            new AgentTimeouts(250, 50, 100, 300, 500, 500, 1_000, 10, 1_000, 750, 100);
 
     final SimServer server;
     private final World world;
@@ -89,6 +92,7 @@ final class SimAgent extends SimAgentProcess {
     private boolean storingEpoch;
     private long nextHeartbeat;
     private long wakeUpAt;
+    private long probeWakeUpAt;
     private boolean probing;
     private boolean probeAgain;
     private long acceptedEpoch;
@@ -135,7 +139,14 @@ final class SimAgent extends SimAgentProcess {
         probe = world.config.probeFaults() ? new SimProbe(this, world, random.split("probe")) : null;
         server.onAgentStarted();
         AgentCore newCore = new AgentCore(
-                identity, capabilities(), TIMEOUTS, random.next(), storedStamp, leaseExpiry, completeInstance, clock());
+                identity,
+                capabilities(),
+                world.config.earlyDetection() ? EARLY_DETECTION_TIMEOUTS : TIMEOUTS,
+                random.next(),
+                storedStamp,
+                leaseExpiry,
+                completeInstance,
+                clock());
         leaseExpiry = Long.MIN_VALUE;
         core = newCore;
         int incarnation = incarnation();
@@ -249,6 +260,7 @@ final class SimAgent extends SimAgentProcess {
             step = agentCore.nextStep(clock(), world.timestampMillis());
         }
         long now = clock();
+        probePrimary(agentCore, now);
         boolean due = now >= nextHeartbeat;
         if (agentCore.hasProbed() && (due || agentCore.hasUnreportedChange())) {
             sendHeartbeat(agentCore, now, due);
@@ -286,6 +298,29 @@ final class SimAgent extends SimAgentProcess {
         ServerHealth health = agentCore.health();
         boolean advertised = health != null && !health.standby() && agentCore.hasLease(health.writableEpoch(), clock());
         return health != null && advertised ? health.writableEpoch() : 0;
+    }
+
+    private void probePrimary(AgentCore agentCore, long now) {
+        PrimaryProber prober = agentCore.prober();
+        PrimaryProber.Probe next = prober.nextProbe(now);
+        String primary = prober.member();
+        if (next != null) {
+            world.sendProbe(this, server.group.agent(primary), next, () -> {
+                if (next == PrimaryProber.Probe.PING) {
+                    prober.onPong(primary, clock());
+                } else {
+                    prober.onHostResponse(primary, clock());
+                }
+                advance(agentCore);
+            });
+            if (prober.isSuspecting()) {
+                startProbe(agentCore);
+            }
+        }
+        if (prober.dueNanos() != Long.MAX_VALUE && prober.dueNanos() != probeWakeUpAt) {
+            probeWakeUpAt = prober.dueNanos();
+            wakeAt(agentCore, probeWakeUpAt);
+        }
     }
 
     private void wakeAt(AgentCore agentCore, long localNanos) {

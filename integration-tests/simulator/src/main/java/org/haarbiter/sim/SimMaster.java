@@ -15,6 +15,7 @@ import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.observed.EndpointReport;
+import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -555,7 +556,12 @@ final class SimMaster extends SimProcess {
         }
         world.eventQueue.log("master " + name + " proposes " + World.describe(entry.unwrapped()));
         if (entry instanceof SwitchEntries.SwitchStarted started && started.trigger() == Trigger.PRIMARY_UNREACHABLE) {
-            world.invariants.checkUnreachableConfirmed(this, started.group());
+            GroupSnapshot snapshot = arbiter.snapshot(started.group(), clock(), world.timestampMillis());
+            if (snapshot.isUnreachable(snapshot.adopted().primary())) {
+                world.invariants.checkUnreachableConfirmed(this, started.group());
+            } else {
+                world.count("failover-after-host-probes");
+            }
         }
         world.invariants.onProposed(this, entry.unwrapped());
         responder.onProposed(entry.group());

@@ -84,8 +84,13 @@ final class SimProbe implements ServerProbe<WatchedProcess> {
         }
 
         @Override
-        public long cpuMillis() {
-            return agent.clock() / 1_000_000;
+        public long cpuNanos() {
+            return agent.clock();
+        }
+
+        @Override
+        public boolean isBlocked() {
+            return false;
         }
     }
 

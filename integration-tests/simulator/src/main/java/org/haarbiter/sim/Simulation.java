@@ -34,6 +34,8 @@ public final class Simulation {
         RESTORED_MEMBERS(7, 10),
         /** {@link ProbeFaults}. */
         PROBES(8, 10),
+        /** No other faults, but replicas probe the primary's host, and agents request a shorter lease. */
+        EARLY_DETECTION(9, 10),
         /** {@link CatchUpFaults}. */
         CATCH_UP(11, 20),
         /** A primary is cut off from its replicas. */
@@ -94,6 +96,7 @@ public final class Simulation {
                     -1,
                     QuorumLossPolicy.PEER_LEASE,
                     0,
+                    false,
                     false);
             World world = new World(config, random.split("world"), keepTrace);
             return run(seed, world, keepTrace, new ShardSimulation(world, random)::run);
@@ -124,7 +127,8 @@ public final class Simulation {
                         initialAcks,
                         random.percent(90) ? QuorumLossPolicy.PEER_LEASE : QuorumLossPolicy.FENCE,
                         groups,
-                        ExtraFaults.PROBES.injectedBy(seed)),
+                        ExtraFaults.PROBES.injectedBy(seed),
+                        ExtraFaults.EARLY_DETECTION.injectedBy(seed)),
                 random.split("world"),
                 keepTrace);
         return run(seed, world, keepTrace, () -> runPhases(seed, world, random, fleetSize > 0));

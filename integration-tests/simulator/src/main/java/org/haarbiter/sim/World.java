@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.TreeMap;
+import org.haarbiter.agent.core.PrimaryProber;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.api.GroupRegistration;
 import org.haarbiter.common.model.Heartbeat;
@@ -42,6 +43,7 @@ final class World {
      * @param groups the number of groups. With 2 to 10 groups, a low switch concurrency limit and a failover cooldown
      * apply
      * @param probeFaults true if agents probe through {@link SimProbe}, and responses may be late, missing or partial
+     * @param earlyDetection true if replicas probe the primary's host, and agents request a shorter lease
      */
     record Config(
             int masters,
@@ -52,7 +54,8 @@ final class World {
             int initialAcks,
             QuorumLossPolicy onQuorumLoss,
             int groups,
-            boolean probeFaults) {}
+            boolean probeFaults,
+            boolean earlyDetection) {}
 
     final EventQueue eventQueue;
     final SeededRandom random;
@@ -239,6 +242,20 @@ final class World {
                             requester,
                             () -> from.deliver(from.incarnation(), () -> from.onPeerResponse(response)));
                 }));
+    }
+
+    /** Sends a probe of a primary's host. Its agent answers a ping, and its kernel a connection attempt. */
+    void sendProbe(SimAgent from, SimAgent to, PrimaryProber.Probe probe, Runnable onResponse) {
+        int incarnation = from.incarnation();
+        Runnable arrival = () -> from.deliver(incarnation, onResponse);
+        if (probe == PrimaryProber.Probe.PING) {
+            network.send(
+                    from.member,
+                    to.member,
+                    () -> to.deliver(to.incarnation(), () -> network.send(to.member, from.member, arrival)));
+        } else {
+            network.sendDatagram(from.member, to.member, () -> network.sendDatagram(to.member, from.member, arrival));
+        }
     }
 
     /** Restarts the server after a random delay, as a service manager would. */

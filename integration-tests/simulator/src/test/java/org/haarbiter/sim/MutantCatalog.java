@@ -43,6 +43,13 @@ final class MutantCatalog {
     }
 
     static final List<Mutant> DEFAULTS = List.of(
+            mutant(
+                    ExtraFaults.EARLY_DETECTION,
+                    "the leader grants a longer lease than it waits for",
+                    SPLIT_BRAIN,
+                    master("GroupTracker"),
+                    "arrivedNanos - shortenedNanos",
+                    "arrivedNanos - 3 * shortenedNanos"),
             shardMutant(
                     "a Redis Cluster replica is elected before the old primary is fenced",
                     SPLIT_BRAIN,

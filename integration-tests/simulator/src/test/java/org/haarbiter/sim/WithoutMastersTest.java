@@ -85,6 +85,7 @@ class WithoutMastersTest {
                         -1,
                         onQuorumLoss,
                         1,
+                        false,
                         false),
                 new SeededRandom(seed).split("world"),
                 false);

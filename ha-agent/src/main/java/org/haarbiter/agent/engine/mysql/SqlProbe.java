@@ -267,6 +267,15 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
     }
 
     @Override
+    public void awaitResponse(long deadlineNanos) throws ProbeException {
+        try {
+            Objects.requireNonNull(session).await(deadlineNanos);
+        } catch (MysqlException e) {
+            throw toProbeException(e);
+        }
+    }
+
+    @Override
     public Observation read(long deadlineNanos) throws ProbeException {
         ProbeResult probe;
         try {

@@ -1,5 +1,6 @@
 package org.haarbiter.agent.engine.probe;
 
+import java.time.Duration;
 import java.util.function.LongSupplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.Observation;
@@ -7,6 +8,7 @@ import org.haarbiter.agent.process.CpuActivityMonitor;
 import org.haarbiter.agent.process.WatchedProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.WindowedMax;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 public final class ServerMonitor<S> {
     /** Each denied login adds a line to the server's log, and some servers lock an account after a few. */
     private static final long LOGIN_RETRY_NANOS = 1_000_000_000;
+
+    /** How often the server's CPU time is sampled during the stall timeout. */
+    private static final int STALL_SAMPLES = 10;
 
     private enum Stage {
         IDLE,
@@ -37,6 +42,8 @@ public final class ServerMonitor<S> {
 
     // Confined to the probe thread.
     private final CpuActivityMonitor cpuMonitor = new CpuActivityMonitor();
+    private final WindowedMax responseNanos = new WindowedMax();
+    private long stallTimeoutNanos;
     private Stage stage = Stage.IDLE;
     private long pendingSinceNanos;
     private int generationAtRequest;
@@ -121,6 +128,7 @@ public final class ServerMonitor<S> {
         // Reset before reading, so that after an internal error in the engine the next probe sends a new request.
         stage = Stage.IDLE;
         try {
+            awaitUnlessStalled(deadlineNanos);
             Observation observation = probe.read(deadlineNanos);
             hasResponded = true;
             return lateNanos == 0 ? observation : observation.withAge(lateNanos);
@@ -130,9 +138,45 @@ public final class ServerMonitor<S> {
         }
     }
 
+    /** See {@link org.haarbiter.agent.engine.Engine#setStallTimeout}. */
+    public void setStallTimeout(Duration timeout) {
+        stallTimeoutNanos = timeout.toNanos();
+    }
+
+    /**
+     * Waits for the response in short steps, and checks between them whether the server has stalled. The timeout grows
+     * to twice the longest recent response time. Returns without a response at the deadline.
+     */
+    private void awaitUnlessStalled(long deadlineNanos) throws ProbeException {
+        WatchedProcess process = process();
+        long stepNanos = stallTimeoutNanos / STALL_SAMPLES;
+        long now = nanoClock.getAsLong();
+        while (process != null && stepNanos > 0 && deadlineNanos - now > stepNanos) {
+            try {
+                probe.awaitResponse(now + stepNanos);
+                now = nanoClock.getAsLong();
+                responseNanos.add(now - pendingSinceNanos, now);
+                return;
+            } catch (ProbeException e) {
+                if (e.kind() != ProbeException.Kind.TIMEOUT) {
+                    throw e;
+                }
+            }
+            now = nanoClock.getAsLong();
+            long timeoutNanos =
+                    Math.max(stallTimeoutNanos, 2 * responseNanos.max(now)) + probe.extraTimeoutMillis() * 1_000_000;
+            if (cpuMonitor.isStalled(process, timeoutNanos, 2 * stepNanos, now) && process.pollExit() == null) {
+                throw ProbeException.stalled(
+                        "pid " + process.pid() + " has not responded, and none of its threads has run for "
+                                + timeoutNanos / 1_000_000 + " ms");
+            }
+        }
+    }
+
     private Observation handleFailure(ProbeException e) {
         return switch (e.kind()) {
             case TIMEOUT -> handleNoResponse(e);
+            case STALLED -> lastInState(e.state(), e.message());
             case NOT_LISTENING, UNREACHABLE, CONNECTION_LOST -> {
                 disconnect();
                 yield handleNoResponse(e);
@@ -168,7 +212,7 @@ public final class ServerMonitor<S> {
                         : lastInState(ServerState.STARTING, "process " + process.pid() + " is not listening yet");
             case UNREACHABLE -> lastInState(ServerState.HUNG, e.message());
             case TIMEOUT -> handleTimeout(process);
-            case CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
+            case STALLED, CONNECTION_LOST, LOGIN_REJECTED, REJECTED -> lastInState(null, e.message());
         };
     }
 

@@ -21,6 +21,12 @@ public interface ServerProbe<S> {
     void send() throws ProbeException;
 
     /**
+     * Waits for the response, but leaves it to {@link #read}. The default returns at once, which disables the stall
+     * timeout.
+     */
+    default void awaitResponse(long deadlineNanos) throws ProbeException {}
+
+    /**
      * Waits for the response and reads it. After {@link ProbeException#timeout} it is called again for the same
      * request. An engine that detects a new process, here or in {@link #connect}, calls {@link ServerMonitor#attach}.
      */

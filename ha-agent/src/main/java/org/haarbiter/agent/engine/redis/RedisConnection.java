@@ -150,6 +150,14 @@ final class RedisConnection implements AutoCloseable {
     }
 
     private List<Object> await(long deadlineNanos, GracePeriod gracePeriod) throws RedisException {
+        awaitReplies(deadlineNanos, gracePeriod);
+        List<Object> replies = new ArrayList<>(responses);
+        responses.clear();
+        return replies;
+    }
+
+    /** Waits for the outstanding replies, and keeps them for {@link #await}. */
+    void awaitReplies(long deadlineNanos, GracePeriod gracePeriod) throws RedisException {
         while (hasOutstanding()) {
             long extraNanos = Math.min(RECHECK_NANOS, gracePeriod.remainingNanos());
             socket.setDeadline(
@@ -175,9 +183,6 @@ final class RedisConnection implements AutoCloseable {
                 connections.changeLog().executed(command);
             }
         }
-        List<Object> replies = new ArrayList<>(responses);
-        responses.clear();
-        return replies;
     }
 
     private Object readReply() {

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.regex.Pattern;
+import org.haarbiter.agent.engine.GracePeriod;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.probe.ProbeException;
 import org.haarbiter.agent.engine.probe.ServerMonitor;
@@ -159,6 +160,15 @@ abstract class RedisServerProbe implements ServerProbe<RedisProcess> {
     public void send() throws ProbeException {
         try {
             Objects.requireNonNull(probeConnection).send(commands);
+        } catch (RedisException e) {
+            throw toProbeException(e);
+        }
+    }
+
+    @Override
+    public void awaitResponse(long deadlineNanos) throws ProbeException {
+        try {
+            Objects.requireNonNull(probeConnection).awaitReplies(deadlineNanos, GracePeriod.NONE);
         } catch (RedisException e) {
             throw toProbeException(e);
         }

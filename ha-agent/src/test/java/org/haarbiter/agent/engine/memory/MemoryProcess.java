@@ -33,7 +33,12 @@ record MemoryProcess(MemoryServer server, int pid) implements WatchedProcess {
     }
 
     @Override
-    public long cpuMillis() {
+    public long cpuNanos() {
         return -1;
+    }
+
+    @Override
+    public boolean isBlocked() {
+        return false;
     }
 }

@@ -2,6 +2,7 @@ package org.haarbiter.agent.engine.probe;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import java.util.List;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.process.WatchedProcess;
@@ -48,8 +49,13 @@ class ServerMonitorTest {
         }
 
         @Override
-        public long cpuMillis() {
-            return -1;
+        public long cpuNanos() {
+            return 0;
+        }
+
+        @Override
+        public boolean isBlocked() {
+            return true;
         }
     }
 
@@ -59,6 +65,13 @@ class ServerMonitorTest {
         private FakeProcess process = new FakeProcess(1);
         private @Nullable ProbeException failure;
         private int requests;
+
+        /** When the response arrives, on the clock of {@link #stallMonitor}. */
+        private long responseNanos;
+
+        private long nowNanos;
+        private final ServerMonitor<FakeProcess> stallMonitor =
+                new ServerMonitor<>(new HostPort("db", 1), this, NEVER_MILLIS, NEVER_MILLIS, () -> nowNanos);
 
         FakeServer(int probeTimeoutMillis) {
             monitor = new ServerMonitor<>(new HostPort("db", 1), this, probeTimeoutMillis, probeTimeoutMillis);
@@ -77,6 +90,22 @@ class ServerMonitorTest {
         @Override
         public void send() {
             requests++;
+        }
+
+        /** Probes a server that responds after this time, and returns the state and the duration of the probe in ms. */
+        String probeWithDelay(long millis) {
+            long startNanos = nowNanos;
+            responseNanos = nowNanos + millis * 1_000_000;
+            return stallMonitor.observe(nowNanos + 1_500_000_000).state() + " after "
+                    + (nowNanos - startNanos) / 1_000_000;
+        }
+
+        @Override
+        public void awaitResponse(long deadlineNanos) throws ProbeException {
+            nowNanos = Math.min(deadlineNanos, responseNanos);
+            if (nowNanos < responseNanos) {
+                throw ProbeException.timeout("late");
+            }
         }
 
         @Override
@@ -117,6 +146,17 @@ class ServerMonitorTest {
         FakeServer zeroTimeout = new FakeServer(0);
         zeroTimeout.probe(null);
         assertThat(zeroTimeout.probe(ProbeException.timeout("late")).state()).isEqualTo(ServerState.HUNG);
+    }
+
+    @Test
+    void stalledServerIsHungAfterTwiceItsLongestResponseTime() {
+        server.stallMonitor.attach(server.process);
+        server.stallMonitor.setStallTimeout(Duration.ofMillis(250));
+        assertThat(server.probeWithDelay(200)).isEqualTo("RUNNING after 200");
+        assertThat(server.probeWithDelay(1_000)).isEqualTo("HUNG after 400");
+        assertThat(server.probeWithDelay(0)).isEqualTo("RUNNING after 0");
+        server.nowNanos += 120_000_000_000L;
+        assertThat(server.probeWithDelay(1_000)).isEqualTo("HUNG after 250");
     }
 
     @Test

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * The times of a group's events, as observed by this master on its own clock.
  *
  * @param leaseGrantedNanos for each member that was granted a lease, the arrival time of the latest heartbeat that got
- *     one
+ *     one; earlier by as much as that lease was shorter than the full lease
  * @param acksLoweredNanos the arrival time of the primary's latest heartbeat whose response required fewer acks than
  *     desired, or the time at which the log lowered the required acks; {@link Long#MIN_VALUE} for never
  * @param semiSyncUntilNanos the latest time at which the log may have required acks for commits; now if it still does,

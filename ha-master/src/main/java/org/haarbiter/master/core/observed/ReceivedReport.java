@@ -56,6 +56,7 @@ public record ReceivedReport(
      *     writable. Restarts when a process exits, because the process may have become writable unreported
      * @param writableNanos since when the member has been writable at its current epoch; {@link Long#MAX_VALUE} while
      *     it is not
+     * @param primaryUnreachableNanos when the current result of the probes of the primary's host was first reported
      */
     public record Since(
             long purgedNanos,
@@ -68,7 +69,8 @@ public record ReceivedReport(
             long requiredAcksNanos,
             long sourceNanos,
             long fencedNanos,
-            long writableNanos) {}
+            long writableNanos,
+            long primaryUnreachableNanos) {}
 
     /**
      * The errant transactions of this server, which is not replicating, relative to a writable primary. Empty if the
@@ -110,7 +112,8 @@ public record ReceivedReport(
                             arrivedNanos,
                             report.receiving() ? arrivedNanos : Long.MAX_VALUE,
                             report.writable() ? Long.MAX_VALUE : arrivedNanos,
-                            report.writableEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE),
+                            report.writableEpoch() > 0 ? arrivedNanos : Long.MAX_VALUE,
+                            arrivedNanos),
                     arrivedNanos,
                     probedNanos,
                     null,
@@ -171,7 +174,11 @@ public record ReceivedReport(
                                 ? Long.MAX_VALUE
                                 : report.writableEpoch() == previousReport.writableEpoch()
                                         ? previous.since().writableNanos()
-                                        : arrivedNanos),
+                                        : arrivedNanos,
+                        report.peerLeaseStatus().primaryUnreachableEpoch()
+                                        == previousReport.peerLeaseStatus().primaryUnreachableEpoch()
+                                ? previous.since().primaryUnreachableNanos()
+                                : arrivedNanos),
                 arrivedNanos,
                 probedNanos,
                 null,

@@ -8,6 +8,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.Peer;
 import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ServerState;
@@ -227,7 +228,7 @@ public final class GoalPlanner {
                         primary != null && primary.report().writableEpoch() == group.epoch()
                                 ? knownPosition(group, primary)
                                 : null,
-                        PeerList.NONE,
+                        primaryToProbe(group, primary),
                         "replica of " + source(group, member).name());
     }
 
@@ -311,12 +312,29 @@ public final class GoalPlanner {
                 TargetRole.PRIMARY,
                 null,
                 targetPosition,
-                timeouts.leaseMillis(),
+                leaseMillis(group, lastReport.report(), timeouts),
                 requiredAcks,
                 false,
                 null,
                 peers(group, reports, timeouts),
                 "primary of epoch " + group.epoch());
+    }
+
+    /** A failover of a group that is not lossless waits for the lease, so its primary gets the shortest that its agent accepts. */
+    private static long leaseMillis(Group group, MemberReport primary, Timeouts timeouts) {
+        long requested = primary.peerLeaseStatus().requestedLeaseMillis();
+        return group.isLosslessByAcks() || requested == 0
+                ? timeouts.leaseMillis()
+                : Math.min(requested, timeouts.leaseMillis());
+    }
+
+    /** The primary's agent, if the replicas' probes of its host can start a failover. */
+    private static PeerList primaryToProbe(Group group, @Nullable ReceivedReport primary) {
+        HostPort agent =
+                primary == null ? null : primary.report().peerLeaseStatus().agent();
+        return agent != null && PrimaryUnreachableRule.usesHostProbes(group)
+                ? new PeerList(List.of(new Peer(group.primary(), agent)), false)
+                : PeerList.NONE;
     }
 
     /** The number of acks that the primary's commits must wait for. */

@@ -1,5 +1,7 @@
 package org.haarbiter.master.core.rules;
 
+import java.util.ArrayList;
+import java.util.List;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
@@ -13,11 +15,17 @@ import org.haarbiter.master.core.state.Trigger;
 
 /** The rule for a primary whose heartbeats have stopped. */
 final class PrimaryUnreachableRule {
+    /** One replica takes over, and another must acknowledge its commits. */
+    private static final int MIN_PROBING_REPLICAS = 2;
+
+    /** The shortest gap in the primary's heartbeats that counts as evidence: just over the default interval. */
+    private static final long MIN_HEARTBEAT_GAP_NANOS = Timeouts.nanos(300);
+
     static Verdict check(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         String primary = group.primary();
         if (!snapshot.isUnreachable(primary)) {
-            return new Skip(primary + " is reachable");
+            return checkHostProbes(snapshot);
         }
         MemberReport unconnected = snapshot.unconnected().get(primary);
         String cause =
@@ -69,6 +77,46 @@ final class PrimaryUnreachableRule {
             }
         }
         return FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
+    }
+
+    /** True if the group need not wait for the heartbeat timeout, because sealing alone stops the old primary. */
+    static boolean usesHostProbes(Group group) {
+        return group.isLosslessByAcks() && group.replicas().size() >= MIN_PROBING_REPLICAS;
+    }
+
+    /**
+     * Fails over before the heartbeat timeout if neither the leader nor enough replicas get anything from the primary's
+     * host. The other replicas are then too few to acknowledge a commit, so writes have already stopped. For the same
+     * reason no other master needs to confirm a mass failure.
+     */
+    private static Verdict checkHostProbes(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        String primary = group.primary();
+        ReceivedReport primaryReport = snapshot.reportOf(primary);
+        if (primaryReport == null || !usesHostProbes(group) || group.requiredAcks() == 0) {
+            return new Skip(primary + " is reachable");
+        }
+        List<String> reporters = new ArrayList<>();
+        for (Member replica : snapshot.reachableReplicas()) {
+            ReceivedReport lastReport = snapshot.reportOf(replica.name());
+            // A later heartbeat shows that the primary is only cut off from its replicas: see IsolatedPrimaryRule.
+            if (lastReport != null
+                    && lastReport.report().peerLeaseStatus().primaryUnreachableEpoch() == group.epoch()
+                    && lastReport.since().primaryUnreachableNanos() > primaryReport.arrivedNanos()) {
+                reporters.add(replica.name());
+            }
+        }
+        if (reporters.size() < Math.max(MIN_PROBING_REPLICAS, group.requiredSeals())) {
+            return new Skip(primary + " is reachable");
+        }
+        long gapNanos = snapshot.nowNanos() - primaryReport.arrivedNanos();
+        long minGapNanos = Math.max(MIN_HEARTBEAT_GAP_NANOS, snapshot.heartbeatTimeoutNanos(primary) / 5);
+        String cause = "no heartbeat from " + primary + " for " + gapNanos / 1_000_000
+                + " ms, and its host responds to no probe from " + String.join(", ", reporters);
+        return gapNanos < minGapNanos
+                ? new Block(
+                        cause + "; waiting for its next heartbeat", false, primaryReport.arrivedNanos() + minGapNanos)
+                : FailoverInitiator.startIfReady(snapshot, Trigger.PRIMARY_UNREACHABLE, cause);
     }
 
     /** True if the replica has received something from its source within the primary's heartbeat timeout. */

@@ -76,7 +76,7 @@ public enum Rule {
             "When the binary log of a MySQL or MariaDB primary was reset, a replica with all earlier writes is promoted; later writes may be lost, and the old primary must be rebuilt.",
             PrimaryFailureRules::checkReset),
     PRIMARY_UNREACHABLE(
-            "When the primary is unreachable from both the masters and its replicas, a replica is promoted.",
+            "When the primary is unreachable from both the masters and its replicas, a replica is promoted. A lossless group does not wait for the heartbeat timeout if the primary's host responds to no probe from its replicas.",
             PrimaryUnreachableRule::check),
     PRIMARY_ISOLATED(
             "When commits block because no replica can connect to the primary, a replica is promoted, provided that the failover is lossless and another replica can send acks.",

@@ -92,10 +92,10 @@ class FailoverIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"MYSQL,HANG", "MYSQL,PARTITION", "MARIADB,HANG"})
+    @CsvSource({"MYSQL,HANG", "MYSQL,PARTITION", "MYSQL,POWER_LOSS", "MARIADB,HANG"})
     void failedPrimaryIsReplacedWithoutDataLoss(TestClusterSpec.Engine engine, Fault fault)
             throws IOException, SQLException {
-        boolean separateHosts = fault == Fault.PARTITION;
+        boolean separateHosts = fault.needsSeparateHosts();
         if (separateHosts) {
             RootPrivileges.assumeNetworkNamespaces();
         }
@@ -179,12 +179,10 @@ class FailoverIT {
         long detectionMillis = Objects.requireNonNull(outage.detectionMillis());
         assertThat(outage.totalMillis()).isEqualTo(detectionMillis + Objects.requireNonNull(outage.failoverMillis()));
         Timing timing = Timing.Profile.NORMAL.timing();
-        if (fault == Fault.HANG) {
-            assertThat(detectionMillis).as("detection of a hang").isGreaterThanOrEqualTo(timing.probeTimeoutMillis());
-        } else if (fault == Fault.PARTITION) {
+        if (fault != Fault.KILL) {
             assertThat(detectionMillis)
-                    .as("detection of a partition")
-                    .isGreaterThanOrEqualTo(timing.heartbeatTimeoutMillis());
+                    .as("detection of a silent failure")
+                    .isGreaterThanOrEqualTo(timing.suspicionTimeoutMillis());
         }
     }
 

@@ -85,7 +85,7 @@ public final class FailoverRun {
      * @param firstId the first ID to write; the run may use {@link #IDS_PER_RUN} IDs
      * @param faultDuration how long the fault lasts. The client keeps writing for {@link #REJOIN_TIME} after the fault
      * is healed, and during a partition a second client writes from the isolated primary's host. If zero, the fault is
-     * not healed, except that a partition is removed at the end of the run
+     * not healed, except that a partition or a power loss ends with the run
      */
     public record Spec(
             Fault fault,
@@ -141,6 +141,9 @@ public final class FailoverRun {
         }
         if (spec.fault() == Fault.PARTITION && spec.faultDuration().isZero()) {
             cluster.servers().setIsolated(oldPrimary.name(), false);
+        }
+        if (spec.fault() == Fault.POWER_LOSS && spec.faultDuration().isZero()) {
+            spec.fault().heal(cluster, oldPrimary);
         }
         DatabaseServer finalPrimary = system.awaitSettled(TIMEOUT);
         List<HostPort> primaries = new ArrayList<>(List.of(oldPrimary.address(), outage.newServer()));

@@ -244,7 +244,8 @@ public final class FakeAgent implements LinkClientListener {
                 new AckStatus(writable ? replicas - groupState.lostMembers.size() : 0, requiredAcks, 0),
                 new MemberReport.DataStatus(true, false, "", false),
                 100,
-                new PeerLeaseStatus(new HostPort(identity.address().host(), 7401), peers, epoch, false, -1, stamp),
+                new PeerLeaseStatus(
+                        new HostPort(identity.address().host(), 7401), peers, epoch, false, -1, stamp, 0, 0),
                 new WatchdogStatus(WatchdogStatus.Kind.ALWAYS, 500),
                 null,
                 List.of(),

@@ -11,6 +11,8 @@ public enum Fault {
     HANG,
     /** The primary's host is isolated from all other hosts. */
     PARTITION,
+    /** The primary's host loses power: its server and its agent are gone, and no connection is reset. */
+    POWER_LOSS,
     /** Not a fault: an operator switches over from a healthy primary. */
     SWITCHOVER;
 
@@ -20,6 +22,11 @@ public enum Fault {
             case KILL -> primary.kill9();
             case HANG -> primary.freeze();
             case PARTITION -> cluster.servers().setIsolated(primary.name(), true);
+            case POWER_LOSS -> {
+                cluster.servers().setIsolated(primary.name(), true);
+                cluster.agent(primary.name()).kill9();
+                primary.kill9();
+            }
             case SWITCHOVER -> system.switchOver();
         }
     }
@@ -30,6 +37,10 @@ public enum Fault {
             case KILL -> {}
             case HANG -> server.thaw();
             case PARTITION -> cluster.servers().setIsolated(server.name(), false);
+            case POWER_LOSS -> {
+                cluster.servers().setIsolated(server.name(), false);
+                cluster.agent(server.name()).start();
+            }
             case SWITCHOVER -> {
                 return;
             }
@@ -39,8 +50,13 @@ public enum Fault {
         }
     }
 
+    /** True if each server needs a network namespace of its own. */
+    public boolean needsSeparateHosts() {
+        return this == PARTITION || this == POWER_LOSS;
+    }
+
     /** Returns the name used on the command line. */
     public String label() {
-        return name().toLowerCase(java.util.Locale.ROOT);
+        return name().toLowerCase(java.util.Locale.ROOT).replace('_', '-');
     }
 }

@@ -32,6 +32,8 @@ public final class FaultScenarios {
     private static final int FLAPS = 3;
     private static final int FLAP_MILLIS = 1_000;
     private static final int DETECTION_MILLIS = 1_000;
+    private static final int PAUSES = 8;
+    private static final int PAUSE_MILLIS = 200;
     private static final int LOSS_PERCENT = 20;
     private static final Duration DELAY = Duration.ofMillis(100);
     private static final Duration JITTER = Duration.ofMillis(20);
@@ -95,6 +97,31 @@ public final class FaultScenarios {
                     s -> partition(s, s.primaryWithClients(), s.hostsExcept(s.primaryWithClients())),
                     s -> SWITCH,
                     "the primary's host, with a client, is partitioned from all other hosts"),
+            FaultScenario.of(
+                    "power-loss",
+                    4,
+                    FaultScenarios::cutPower,
+                    s -> SWITCH,
+                    "the primary's host loses power: no agent reports it, and no connection is reset"),
+            FaultScenario.of(
+                            "short-pauses",
+                            0,
+                            FaultScenarios::pauseRepeatedly,
+                            s -> NO_SWITCH,
+                            "the primary's server, its agent, both, its network and the leader each pause for 200 ms, eight times")
+                    .optIn(),
+            FaultScenario.of(
+                            "light-packet-loss",
+                            30,
+                            s -> {
+                                for (VirtualNetwork.Node host : s.hostsExcept(List.of())) {
+                                    s.network().dropPackets(host, 1);
+                                }
+                                return s.network()::healAll;
+                            },
+                            s -> NO_SWITCH,
+                            "every host loses 1 % of its packets in each direction")
+                    .optIn(),
             FaultScenario.of(
                     "primary-without-masters",
                     5,
@@ -503,6 +530,39 @@ public final class FaultScenarios {
         DatabaseServer server = context.primary();
         server.freeze();
         return server::thaw;
+    }
+
+    private static FaultScenario.Undo cutPower(FaultContext context) throws IOException {
+        FaultScenario.Undo network = cut(context, context.host(context.primary()));
+        FaultScenario.Undo agent =
+                kill(List.of(context.cluster().agent(context.primary().name())));
+        FaultScenario.Undo server = killPrimary(context);
+        return () -> {
+            network.undo();
+            server.undo();
+            agent.undo();
+        };
+    }
+
+    /** Opt-in, because on a busy machine a pause may last longer than intended. */
+    private static FaultScenario.Undo pauseRepeatedly(FaultContext context) throws IOException {
+        ChildProcess agent = context.cluster().agent(context.primary().name());
+        for (int i = 0; i < PAUSES; i++) {
+            pause(context, freezePrimary(context));
+            pause(context, freeze(agent));
+            pause(context, freezePrimary(context), freeze(agent));
+            pause(context, cut(context, context.host(context.primary())));
+            pause(context, freeze(context.leaderProcess()));
+        }
+        return () -> {};
+    }
+
+    private static void pause(FaultContext context, FaultScenario.Undo... ends) throws IOException {
+        FaultContext.sleep(PAUSE_MILLIS);
+        for (FaultScenario.Undo end : ends) {
+            end.undo();
+        }
+        FaultContext.sleep(2 * PAUSE_MILLIS + context.randomUpTo(PAUSE_MILLIS));
     }
 
     private static FaultScenario.Undo restartPrimary(FaultContext context) throws IOException {
