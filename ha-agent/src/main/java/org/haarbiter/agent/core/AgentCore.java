@@ -67,6 +67,7 @@ public final class AgentCore {
 
     private String errantTransactions = "";
     private boolean stopping;
+    private long watchdogLeaseMillis;
 
     /**
      * Creates the core of a new agent.
@@ -166,7 +167,6 @@ public final class AgentCore {
         }
         lastObservation = observation;
         failedObservation = null;
-        prober.onReceived(observation.received(), startNanos);
         if (before != null) {
             onChange(before, observation, startNanos);
         }
@@ -248,6 +248,7 @@ public final class AgentCore {
         return currentGoal != null
                         && currentGoal.role() == TargetRole.PRIMARY
                         && !capabilities.positionKind().streamed()
+                        && capabilities.positionKind().usesLeases()
                         && reconciler.state().writableEpoch() == currentGoal.epoch()
                         && reconciler.isIdle()
                 ? timeouts.suspicionIntervalNanos()
@@ -486,6 +487,11 @@ public final class AgentCore {
 
     // The write lease.
 
+    /** Sets the shortest lease within which the watchdog fences the server of a failed agent, in ms. No shorter one is requested. */
+    public void setWatchdogLeaseMillis(long millis) {
+        watchdogLeaseMillis = millis;
+    }
+
     /** True while the lease allows enabling writes in the epoch. Thread-safe. */
     public boolean hasLease(long epoch, long nowNanos) {
         return lease.allows(epoch, nowNanos);
@@ -572,7 +578,6 @@ public final class AgentCore {
         Goal currentGoal = goal;
         return currentGoal != null
                 && currentGoal.role() == TargetRole.PRIMARY
-                && currentGoal.leaseMillis() == timeouts.minLeaseMillis()
                 && currentGoal.leaseMillis() < timeouts.leaseMillis();
     }
 
@@ -649,7 +654,7 @@ public final class AgentCore {
                 grantor.peerLeaseStatus(
                         currentGoal,
                         stamp,
-                        stopping ? 0 : lease.desiredMillis(clock.nanos()),
+                        stopping ? 0 : lease.desiredMillis(watchdogLeaseMillis, clock.nanos()),
                         prober.unreachableEpoch(),
                         clock.nanos()),
                 WatchdogStatus.NONE,

@@ -30,6 +30,9 @@ final class FencingPolicy {
     private final long confirmDeadlineNanos;
     private final boolean leaseHandedOver;
 
+    /** How much earlier the unknown lease of a previous agent may end, if the server's commits wait for no acks. */
+    private final long shorteningNanos;
+
     /** The latest time to fence under the lease of a crashed previous agent; {@link Long#MAX_VALUE} if unknown. */
     private long crashedLeaseEndNanos = Long.MAX_VALUE;
 
@@ -68,6 +71,8 @@ final class FencingPolicy {
                 ? nowNanos + AgentTimeouts.nanos(timeouts.confirmTimeoutMillis())
                 : leaseEndNanos - AgentTimeouts.nanos(timeouts.leaseSlackMillis());
         this.leaseHandedOver = leaseEndNanos != Long.MIN_VALUE;
+        this.shorteningNanos =
+                leaseHandedOver ? 0 : AgentTimeouts.nanos(timeouts.leaseMillis() - timeouts.minLeaseMillis());
         this.previouslyAdopted = knownEpoch > 0 || leaseEndNanos != Long.MIN_VALUE;
     }
 
@@ -135,14 +140,19 @@ final class FencingPolicy {
     private Step.@Nullable Fence fenceIfUnconfirmed(Observation server, EnforcementState state, long nowNanos) {
         // A server that requires acks acknowledges no commit once its replicas are sealed, so the leader gets the full
         // timeout.
-        boolean commitsWait =
-                server.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
-        boolean timedOut = nowNanos >= confirmDeadlineNanos || (!commitsWait && nowNanos >= crashedLeaseEndNanos);
+        boolean timedOut = nowNanos
+                >= (requiresAcks(server)
+                        ? confirmDeadlineNanos
+                        : Math.min(confirmDeadlineNanos, crashedLeaseEndNanos) - shorteningNanos);
         // A hung server may resume and write.
         boolean writable = server.state() != ServerState.DEAD && (server.writable() || state.leftWritable());
         return previouslyAdopted && writable && timedOut
                 ? new Step.Fence(knownEpoch, "no leader has confirmed the server as primary since the agent started")
                 : null;
+    }
+
+    private boolean requiresAcks(Observation server) {
+        return server.requiredAcks() > 0 && capabilities.positionKind().maxRequiredAcks() > 0;
     }
 
     private Step.@Nullable Fence fenceForGoal(
@@ -236,7 +246,7 @@ final class FencingPolicy {
             return lease.endNanos();
         }
         return previouslyAdopted
-                ? confirmDeadlineNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis())
+                ? confirmDeadlineNanos - shorteningNanos + AgentTimeouts.nanos(timeouts.leaseSlackMillis())
                 : Long.MIN_VALUE;
     }
 
@@ -253,6 +263,7 @@ final class FencingPolicy {
         if (goal == null) {
             // The server gets only the time that the previous agent had left.
             return confirmDeadlineNanos
+                    - (requiresAcks(server) ? 0 : shorteningNanos)
                     + AgentTimeouts.nanos(timeouts.leaseSlackMillis() - timeouts.killMarginMillis());
         }
         long leaseEnd = lease.newestEndNanos();

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides, on a replica, whether the primary's host is unreachable. It pings the primary's agent. If a pong is late, it
  * opens TCP connections to that agent's port. The host's kernel accepts or refuses those even if the agent is paused,
- * starved of CPU or dead, and each one is a new packet that waits for no retransmission. The host is unreachable if
- * nothing responds for the suspicion timeout, and no transaction arrives from its server.
+ * starved of CPU or dead, and each one is a new packet that waits for no retransmission. If they fail, it also tries the
+ * server's port. The host is unreachable if nothing responds for the suspicion timeout.
  *
  * <p>A wrong result can cause a failover, but cannot lose a write. Not thread-safe. Times are local monotonic
  * nanoseconds.
@@ -21,11 +21,16 @@ public final class PrimaryProber {
         /** A ping on the link to its agent. */
         PING,
         /** A new TCP connection to its agent's port. */
-        CONNECT
+        CONNECT,
+        /** A new TCP connection to its server's port. The server may count it as an aborted connection, so it is the last resort. */
+        CONNECT_SERVER
     }
 
     /** So many that random packet loss cannot drop them all, and that the last is sent shortly before the timeout. */
     private static final int PROBES_PER_TIMEOUT = 10;
+
+    /** Every attempt with this number, or a multiple, goes to the server's port. */
+    private static final int SERVER_ATTEMPT = 3;
 
     private static final long NEVER = Long.MIN_VALUE;
 
@@ -52,8 +57,11 @@ public final class PrimaryProber {
     /** The time since {@link #pingNanos}, without the pauses of this agent. */
     private long silentNanos;
 
-    /** What the replica had received when the host was first found silent; null before that. */
-    private @Nullable String received;
+    /** The connection attempts since {@link #pingNanos}. */
+    private int attempts;
+
+    /** The time from the last ping to its pong. */
+    private long roundTripNanos;
 
     private boolean unreachable;
 
@@ -93,30 +101,32 @@ public final class PrimaryProber {
             endRound(Long.MAX_VALUE);
             return Probe.PING;
         }
-        long sinceProbeNanos = nowNanos - probedNanos;
+        long sinceProbeNanos = sinceProbeNanos(nowNanos);
         probedNanos = nowNanos;
         if (pingNanos == NEVER) {
             pingNanos = nowNanos;
-            dueNanos = nowNanos + 2 * retryNanos;
+            dueNanos = nowNanos + Math.max(2 * retryNanos, Math.min(timeoutNanos / 2, roundTripNanos * 3 / 2));
             return Probe.PING;
         }
         dueNanos = nowNanos + (unreachable ? intervalNanos : retryNanos);
-        silentNanos += Math.min(sinceProbeNanos, 3 * retryNanos);
+        silentNanos += sinceProbeNanos;
         unreachable = silentNanos >= Math.max(timeoutNanos, 2 * responseNanos.max(nowNanos));
-        return Probe.CONNECT;
+        attempts++;
+        return attempts % SERVER_ATTEMPT == 0 && !unreachable ? Probe.CONNECT_SERVER : Probe.CONNECT;
     }
 
-    /** True while the replica's server must be probed with each connection attempt, to see whether it still receives. */
-    public boolean isSuspecting() {
-        return silentNanos >= intervalNanos && !unreachable;
+    /** The time since the last probe. What exceeds the planned wait by more than one retry was a pause of this agent. */
+    private long sinceProbeNanos(long nowNanos) {
+        return Math.min(nowNanos, dueNanos + retryNanos) - probedNanos;
     }
 
     /** Records a pong from a member's agent. */
     public void onPong(String member, long nowNanos) {
         if (member.equals(member())) {
             pongNanos = nowNanos;
-            dueNanos = Math.min(dueNanos, nowNanos + intervalNanos);
+            roundTripNanos = pingNanos == NEVER ? roundTripNanos : nowNanos - pingNanos;
             onHostResponse(member, nowNanos);
+            dueNanos = Math.min(dueNanos, nowNanos + intervalNanos);
         }
     }
 
@@ -125,25 +135,16 @@ public final class PrimaryProber {
         if (member.equals(member()) && pingNanos != NEVER) {
             // An outage is not a delay: it must not postpone the detection of the next one.
             if (!unreachable) {
-                responseNanos.add(silentNanos + Math.min(nowNanos - probedNanos, 3 * retryNanos), nowNanos);
+                responseNanos.add(silentNanos + sinceProbeNanos(nowNanos), nowNanos);
             }
             endRound(pingNanos + intervalNanos);
-        }
-    }
-
-    /** Records the position that the replica's server has received. Progress shows that only the agent's port is blocked. */
-    void onReceived(String position, long nowNanos) {
-        if (received != null && !received.equals(position)) {
-            endRound(nowNanos);
-        } else if (isSuspecting()) {
-            received = position;
         }
     }
 
     private void endRound(long nextNanos) {
         pingNanos = NEVER;
         silentNanos = 0;
-        received = null;
+        attempts = 0;
         unreachable = false;
         dueNanos = nextNanos;
     }

@@ -58,10 +58,12 @@ final class WriteLease {
     /**
      * The lease to request, in ms; 0 for the full lease. The shortest one shortens a failover that waits for it, but
      * would fence the server needlessly while renewals are late.
+     *
+     * @param watchdogMillis the lease that the watchdog needs to fence the server in time
      */
-    long desiredMillis(long nowNanos) {
-        int minMillis = timeouts.minLeaseMillis();
-        return minMillis == timeouts.leaseMillis() || renewalGapNanos.max(nowNanos) > AgentTimeouts.nanos(minMillis) / 3
+    long desiredMillis(long watchdogMillis, long nowNanos) {
+        long minMillis = Math.max(timeouts.minLeaseMillis(), watchdogMillis);
+        return minMillis >= timeouts.leaseMillis() || renewalGapNanos.max(nowNanos) > AgentTimeouts.nanos(minMillis) / 3
                 ? 0
                 : minMillis;
     }

@@ -33,6 +33,7 @@ import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.common.model.Goal;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HeartbeatResponse;
+import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseRequest;
 import org.haarbiter.common.model.PeerLeaseResponse;
@@ -156,8 +157,8 @@ public final class AgentLoop implements AutoCloseable {
         /** Pings a member's agent, which leads to {@link AgentLoop#onPong}. */
         void ping(String member);
 
-        /** Tests whether a member's host responds, and if so runs {@code onResponse} on the loop's thread. */
-        void probeHost(String member, Runnable onResponse);
+        /** Tests whether a member's host responds at this address, or at its agent's if null. If so, runs {@code onResponse} on the loop's thread. */
+        void probeHost(String member, @Nullable HostPort server, Runnable onResponse);
     }
 
     /**
@@ -418,11 +419,10 @@ public final class AgentLoop implements AutoCloseable {
         String member = prober.member();
         if (probe == PrimaryProber.Probe.PING) {
             peers.ping(member);
-        } else if (probe == PrimaryProber.Probe.CONNECT) {
-            peers.probeHost(member, () -> prober.onHostResponse(member, ticker.nanos()));
-            if (prober.isSuspecting()) {
-                probe();
-            }
+        } else if (probe != null) {
+            Goal goal = core.goal();
+            HostPort server = probe == PrimaryProber.Probe.CONNECT_SERVER && goal != null ? goal.source() : null;
+            peers.probeHost(member, server, () -> prober.onHostResponse(member, ticker.nanos()));
         }
         long intervalNanos = Math.min(core.stallProbeIntervalNanos(), toNanos(timing.heartbeatIntervalMillis()));
         if (intervalNanos == 0) {
@@ -724,7 +724,11 @@ public final class AgentLoop implements AutoCloseable {
                     leaseEnd.completeExceptionally(e);
                 }
             });
-            long leaseEndNanos = leaseEnd.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            // A hung loop cannot fence, so the caller must do that before the lease expires.
+            long leaseNanos = leaseRemainingNanos();
+            long leaseEndNanos = leaseEnd.get(
+                    leaseNanos == 0 ? timeout.toNanos() : Math.min(leaseNanos, timeout.toNanos()),
+                    TimeUnit.NANOSECONDS);
             // The fence task is queued behind any running fence.
             return fenced.get(Math.max(0, deadline - ticker.nanos()), TimeUnit.NANOSECONDS) ? leaseEndNanos : null;
         } catch (RejectedExecutionException | ExecutionException | TimeoutException e) {

@@ -35,6 +35,7 @@ import org.haarbiter.common.model.ProblemCode;
 import org.haarbiter.common.model.Roster;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.common.os.DaemonThreads;
 import org.haarbiter.common.ratelimit.ConnectionLimits;
@@ -79,6 +80,7 @@ public final class AgentNode implements AutoCloseable {
 
     private final @Nullable CertificateReloader certificateReloader;
     private final WatchdogReporter watchdog;
+    private final int heartbeatIntervalMillis;
     private final LeaseHandoverFile leaseHandover;
     private final CompletenessFile completenessFile;
     private final AgentLoop loop;
@@ -138,6 +140,7 @@ public final class AgentNode implements AutoCloseable {
         this.connectivityChecker = new ConnectivityChecker(this::checkConnectivity, Ticker.SYSTEM);
 
         this.watchdog = watchdog;
+        this.heartbeatIntervalMillis = timing.heartbeatIntervalMillis();
         this.epochFile = new EpochFile(stateDirectory);
         this.storedStamp = epochFile.read();
         PositionKind kind = engine.capabilities().positionKind();
@@ -166,7 +169,7 @@ public final class AgentNode implements AutoCloseable {
                         timing.heartbeatIntervalMillis(),
                         REBUILD_RETRY_MILLIS,
                         timing.leaseMillis() / 2,
-                        timing.minLeaseMillis() - timing.fenceBudgetMillis(),
+                        timing.leaseMillis() - timing.fenceBudgetMillis(),
                         timing.leaseMillis(),
                         timing.maxClockDriftPerMille(),
                         clientEvictionMillis,
@@ -435,7 +438,9 @@ public final class AgentNode implements AutoCloseable {
         if (report.positionKind().gtidBased()) {
             connectivityChecker.onReplicationStatus(report.replication());
         }
-        return withLinkProblems(report.withWatchdog(watchdog.status())
+        WatchdogStatus protection = watchdog.status();
+        core.setWatchdogLeaseMillis((long) protection.withinMillis() + heartbeatIntervalMillis);
+        return withLinkProblems(report.withWatchdog(protection)
                 .withUsage(usageSampler.usage())
                 .withPreparation(preparation.status(report.instance()))
                 .withEligibility(

@@ -103,10 +103,12 @@ public record AgentSettings(
         EngineSettings server = kind.read(
                 root.section("server"),
                 new EngineContext(address, configured, stateDirectory, tlsSettings, tls.isPresent()));
-        Timing timing = server.minFenceBudgetMillis() > configured.fenceBudgetMillis()
-                        && !timingSection.has("fence-budget-millis")
-                ? configured.withFenceBudgetMillis(server.minFenceBudgetMillis())
-                : configured;
+        Timing timing = server.minFenceBudgetMillis() == 0
+                ? configured
+                : configured.withFenceBudgetMillis(
+                        timingSection.has("fence-budget-millis")
+                                ? configured.fenceBudgetMillis()
+                                : Math.max(configured.fenceBudgetMillis(), server.minFenceBudgetMillis()));
         return new AgentSettings(
                 identity,
                 masters,

@@ -157,10 +157,10 @@ final class PeerLinks implements AgentLoop.Peers, AutoCloseable {
     }
 
     @Override
-    public void probeHost(String member, Runnable onResponse) {
+    public void probeHost(String member, @Nullable HostPort server, Runnable onResponse) {
         LinkClient link = peers.get(member);
         if (link != null) {
-            link.probeHost(onResponse);
+            link.probeHost(server, onResponse);
         }
     }
 

@@ -103,7 +103,7 @@ final class WatchdogConnection implements AutoCloseable {
 
     /** The time without a ping after which an agent is killed, in ms: a third of the lease, or less to fence in time. */
     static int timeoutMillis(Timing timing) {
-        int longest = timing.minLeaseMillis() - timing.heartbeatIntervalMillis() - WatchdogReporter.HOOK_MILLIS;
+        int longest = timing.leaseMillis() - timing.heartbeatIntervalMillis() - WatchdogReporter.HOOK_MILLIS;
         return longest < MIN_TIMEOUT_MILLIS ? LATE_TIMEOUT_MILLIS : Math.min(longest, timing.leaseMillis() / 3);
     }
 

@@ -125,7 +125,7 @@ public final class WatchdogReporter {
         WatchdogStatus.Kind kind = WatchdogStatus.Kind.LATE;
         if (withinMillis <= timing.fenceBudgetMillis()) {
             kind = WatchdogStatus.Kind.ALWAYS;
-        } else if (timing.heartbeatIntervalMillis() + withinMillis <= timing.minLeaseMillis()) {
+        } else if (timing.heartbeatIntervalMillis() + withinMillis <= timing.leaseMillis()) {
             // Masters count a lease from the last heartbeat, which may precede the last keep-alive.
             kind = WatchdogStatus.Kind.IN_TIME;
         }
@@ -146,11 +146,11 @@ public final class WatchdogReporter {
             case LATE ->
                 "protected too late: " + fenced + ", which together with the heartbeat interval of "
                         + timing.heartbeatIntervalMillis()
-                        + " ms exceeds the lease of " + timing.minLeaseMillis()
+                        + " ms exceeds the lease of " + timing.leaseMillis()
                         + " ms. " + (protection.systemd() ? "Lower WatchdogSec in the unit, or use" : "Use")
                         + " a timing profile with a longer lease";
             case IN_TIME ->
-                "protected: " + fenced + ", before its lease of " + timing.minLeaseMillis()
+                "protected: " + fenced + ", before its lease of " + timing.leaseMillis()
                         + " ms expires, provided that the masters were responding until then";
             case ALWAYS -> "protected: " + fenced + ", which is within fence-budget-millis";
         };

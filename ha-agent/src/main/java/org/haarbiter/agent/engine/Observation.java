@@ -132,6 +132,25 @@ public record Observation(
                 NO_RESPONSE);
     }
 
+    /** Returns a copy in which commits have been blocked for at least this long, in ms. */
+    public Observation withWaitingMillis(long millis) {
+        AckStatus acks =
+                new AckStatus(syncReplicas(), requiredAcks(), Math.max(millis, waitingMillis()), ackStatus.replicas());
+        return new Observation(
+                server,
+                replication,
+                acks,
+                sendsAcks,
+                problems,
+                rebuilding,
+                priority,
+                node,
+                eligibility,
+                fullResponse,
+                dropsUnappliedOnRestart,
+                ageNanos);
+    }
+
     /** Returns a copy in which the server is not writable. */
     public Observation asReadOnly() {
         return with(server.withWritable(false), replication, fullResponse, ageNanos);

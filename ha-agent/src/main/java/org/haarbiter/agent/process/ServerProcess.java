@@ -35,6 +35,11 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
     static final int TICK_MILLIS = 10;
 
     private static final String BOOT_ID = bootId();
+    private static final String CGROUP_ROOT = "/sys/fs/cgroup";
+
+    /** How cgroup v2 and v1 show a frozen group. */
+    private static final Set<String> FROZEN_STATES = Set.of("frozen 1", "FROZEN");
+
     private static final String LISTENING = "0A";
     private static final Logger LOG = LoggerFactory.getLogger(ServerProcess.class);
 
@@ -292,6 +297,25 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
         } catch (LastErrorException e) {
             return -1;
         }
+    }
+
+    @Override
+    public boolean isFrozen() {
+        try {
+            for (String line : Files.readAllLines(Path.of("/proc/" + pid + "/cgroup"))) {
+                String[] fields = line.split(":", 3);
+                Path state = fields[1].isEmpty()
+                        ? Path.of(CGROUP_ROOT, fields[2], "cgroup.events")
+                        : Path.of(CGROUP_ROOT, fields[1], fields[2], "freezer.state");
+                if (Files.isReadable(state)
+                        && Files.readAllLines(state).stream().anyMatch(FROZEN_STATES::contains)) {
+                    return true;
+                }
+            }
+        } catch (IOException e) {
+            LOG.debug("cannot read the cgroups of server process {}: {}", pid, e.getMessage());
+        }
+        return isStopped();
     }
 
     @Override

@@ -29,4 +29,9 @@ public interface WatchedProcess {
 
     /** True if no thread is runnable or waits for a disk. False if that cannot be determined. Reads a file for each thread. */
     boolean isBlocked();
+
+    /** True if a signal, a debugger or the cgroup freezer has stopped the process. */
+    default boolean isFrozen() {
+        return isStopped();
+    }
 }

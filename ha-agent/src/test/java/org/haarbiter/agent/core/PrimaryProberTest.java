@@ -74,12 +74,20 @@ class PrimaryProberTest {
     }
 
     @Test
-    void arrivingTransactionsShowThatTheHostIsUp() {
-        for (int position = 0; position < 100; position++) {
-            run(25);
-            prober.onReceived("a:1-" + position, now);
+    void serverIsTriedOnlyAfterTheAgentAndShowsThatTheHostIsUp() {
+        assertThat(run(100)).containsExactly(Probe.CONNECT, Probe.CONNECT, Probe.CONNECT_SERVER);
+        for (int i = 0; i < 20; i++) {
+            prober.onHostResponse("db1", now);
+            assertThat(run(125)).contains(Probe.CONNECT_SERVER);
             assertThat(prober.unreachableEpoch()).isZero();
         }
+    }
+
+    @Test
+    void distantPrimaryGetsOnlyPingsOnceItsDelayIsKnown() {
+        run(70);
+        prober.onPong("db1", now);
+        assertThat(run(100)).containsExactly(Probe.PING);
     }
 
     @Test

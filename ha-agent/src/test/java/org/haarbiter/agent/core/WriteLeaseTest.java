@@ -22,9 +22,15 @@ class WriteLeaseTest {
         assertThat(requested).isEqualTo(2_250);
     }
 
+    @Test
+    void requestsTheLeaseThatTheWatchdogNeeds() {
+        assertThat(lease.desiredMillis(2_750, 0)).isEqualTo(2_750);
+        assertThat(lease.desiredMillis(3_250, 0)).isZero();
+    }
+
     private long renewAt(long millis) {
         lease.recordRenewal(millis * MILLI);
         lease.extend(1, (millis + 2_250) * MILLI);
-        return lease.desiredMillis(millis * MILLI);
+        return lease.desiredMillis(0, millis * MILLI);
     }
 }

@@ -83,10 +83,10 @@ class PeerLinksTest {
                     links.update(new PeerList(List.of(new Peer("db1", primary)), false));
                     links.ping("db1");
                 }
-                links.probeHost("db1", responses::release);
+                links.probeHost("db1", null, responses::release);
                 responses.acquire();
             }
-            links.probeHost("db1", responses::release);
+            links.probeHost("db1", new HostPort("localhost", primary.port()), responses::release);
             responses.acquire();
             assertThat(links.problems(false)).isEmpty();
         }

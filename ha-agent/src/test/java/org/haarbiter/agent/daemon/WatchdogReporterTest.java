@@ -38,7 +38,7 @@ class WatchdogReporterTest {
         assertThat(message(1_000, null, NORMAL))
                 .isEqualTo(
                         "protected: if this agent exits or hangs, its server is fenced within 2000 ms (watchdog 1000,"
-                                + " hook 1000), before its lease of 2250 ms expires, provided that the masters were responding until then");
+                                + " hook 1000), before its lease of 3000 ms expires, provided that the masters were responding until then");
         assertThat(message(250, null, fast))
                 .startsWith("protected too late: ")
                 .contains("within 1250 ms", "100 ms exceeds the lease of 1000 ms. Lower WatchdogSec");
@@ -61,10 +61,10 @@ class WatchdogReporterTest {
 
     @Test
     void classifiesWatchdogStatusAtBoundaries() {
-        assertThat(WatchdogReporter.status(1_000, true, NORMAL))
-                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_000));
-        assertThat(WatchdogReporter.status(1_001, true, NORMAL))
-                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.LATE, 2_001));
+        assertThat(WatchdogReporter.status(1_750, true, NORMAL))
+                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.IN_TIME, 2_750));
+        assertThat(WatchdogReporter.status(1_751, true, NORMAL))
+                .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.LATE, 2_751));
         assertThat(WatchdogReporter.status(0, true, NORMAL))
                 .isEqualTo(new WatchdogStatus(WatchdogStatus.Kind.STOP_HOOK, 0));
         assertThat(WatchdogReporter.status(1_000, false, NORMAL))

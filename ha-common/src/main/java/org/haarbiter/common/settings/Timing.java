@@ -86,7 +86,7 @@ public record Timing(
         return Math.max(2 * fenceBudgetMillis + 1, Math.max(fenceBudgetMillis, intervalMillis) + 3 * intervalMillis);
     }
 
-    /** A copy with this fence budget, capped at the maximum that the lease allows. It never shortens the lease. */
+    /** A copy with this fence budget, capped at the maximum that the lease allows. Its primary always gets the full lease. */
     public Timing withFenceBudgetMillis(int desired) {
         int max = Math.min((leaseMillis - 1) / 2, leaseMillis - 3 * heartbeatIntervalMillis);
         return new Timing(

@@ -24,6 +24,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLSession;
 import org.haarbiter.common.model.Heartbeat;
@@ -88,6 +89,8 @@ public final class LinkClient implements AutoCloseable {
     private final LinkClientListener listener;
     private final InboundThrottle throttle;
     private final ConflatingMailbox<OutgoingMessage> mailbox = new ConflatingMailbox<>(this::frame);
+
+    private final AtomicBoolean resolvingProbe = new AtomicBoolean();
 
     private volatile boolean connected;
     private volatile @Nullable String failure;
@@ -203,15 +206,28 @@ public final class LinkClient implements AutoCloseable {
 
     /**
      * Tests whether the peer's host responds, with a separate TCP connection that carries no data. Does nothing unless
-     * the link was up before.
+     * the link was up before, or while an earlier probe's host name is being resolved.
      *
+     * @param target another address of that host; null for the link's own
      * @param onResponse runs on the event loop if the host accepts or refuses the connection within the connect timeout
      */
-    public void probeHost(Runnable onResponse) {
+    public void probeHost(@Nullable HostPort target, Runnable onResponse) {
+        SocketAddress linkAddress = connectedAddress;
+        if (linkAddress != null && target == null) {
+            probe(linkAddress, onResponse);
+        } else if (linkAddress != null && target != null && resolvingProbe.compareAndSet(false, true)) {
+            linkLoop.resolvers().execute(() -> {
+                InetSocketAddress resolved = new InetSocketAddress(target.host(), target.port());
+                resolvingProbe.set(false);
+                if (!resolved.isUnresolved()) {
+                    probe(resolved, onResponse);
+                }
+            });
+        }
+    }
+
+    private void probe(SocketAddress target, Runnable onResponse) {
         Frames.execute(loop, () -> {
-            if (connectedAddress == null || closed) {
-                return;
-            }
             ChannelFuture attempt = new Bootstrap()
                     .group(loop)
                     .channel(NioSocketChannel.class)
@@ -219,7 +235,7 @@ public final class LinkClient implements AutoCloseable {
                     // Close with a reset, which leaves no socket in TIME_WAIT.
                     .option(ChannelOption.SO_LINGER, 0)
                     .handler(new ChannelInboundHandlerAdapter())
-                    .connect(connectedAddress, linkLoop.localAddress());
+                    .connect(target, linkLoop.localAddress());
             attempt.addListener(done -> {
                 var unused = attempt.channel().close();
                 Throwable cause = done.cause();

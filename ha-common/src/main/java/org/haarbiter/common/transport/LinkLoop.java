@@ -60,7 +60,7 @@ public final class LinkLoop implements AutoCloseable {
         return group;
     }
 
-    /** The executor for DNS lookups. Each client has at most one lookup in flight, which bounds the queue. */
+    /** The executor for DNS lookups. Each client has at most two lookups in flight, which bounds the queue. */
     ThreadPoolExecutor resolvers() {
         return resolvers;
     }

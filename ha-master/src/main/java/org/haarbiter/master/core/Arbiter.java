@@ -308,6 +308,9 @@ public final class Arbiter {
         });
         if (verdict instanceof Verdict.Block block) {
             tracker.scheduleEvaluation(block.untilNanos());
+            if (block.untilNanos() != Long.MAX_VALUE) {
+                tracker.backoff().reset();
+            }
             if (block.queued()) {
                 switchLimiter.enqueue(name);
             }

@@ -365,12 +365,7 @@ final class GroupTracker {
 
     SortedMap<String, Long> maxGapNanos(long nowNanos) {
         TreeMap<String, Long> maxGaps = new TreeMap<>();
-        heartbeatGaps.forEach((member, gap) -> {
-            long maxGap = gap.max(nowNanos);
-            if (2 * maxGap > heartbeatTimeoutNanos) {
-                maxGaps.put(member, maxGap);
-            }
-        });
+        heartbeatGaps.forEach((member, gap) -> maxGaps.put(member, gap.max(nowNanos)));
         return maxGaps;
     }
 
@@ -484,6 +479,9 @@ final class GroupTracker {
         long shortenedNanos =
                 leaseGrantedNanos.containsKey(member) ? Timeouts.nanos(timeouts.leaseMillis() - goal.leaseMillis()) : 0;
         leaseGrantedNanos.merge(member, arrivedNanos - shortenedNanos, Math::max);
+        if (goal.role().isElection()) {
+            return;
+        }
         writeAvailability.onLeaseGranted(arrivedNanos);
         if (group != null && goal.requiredAcks() < group.desiredAcks()) {
             acksLoweredNanos = Math.max(acksLoweredNanos, arrivedNanos);

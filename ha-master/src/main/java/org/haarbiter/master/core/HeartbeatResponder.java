@@ -339,7 +339,7 @@ public final class HeartbeatResponder<P> {
         if (goal == null) {
             return;
         }
-        if (goal.role() == TargetRole.PRIMARY) {
+        if (goal.leaseMillis() > 0) {
             arbiter.recordLeaseGrant(pending.agent().group, pending.agent().member, goal, pending.arrivedNanos());
         }
         pending.agent().lastSent = new SentResponse(pending.session(), pending.arrivedNanos(), goal);

@@ -32,6 +32,9 @@ final class WriteAvailabilityTracker {
      */
     private boolean stalled;
 
+    /** True if a replica has reported the primary's host as unreachable since the primary's latest report. */
+    private boolean suspected;
+
     private long primaryReportNanos = NEVER;
     private long anyReportNanos = NEVER;
     private long leaseGrantedNanos = NEVER;
@@ -64,6 +67,7 @@ final class WriteAvailabilityTracker {
             mayHaveServedUntil(arrivedNanos);
         }
         anyReportNanos = arrivedNanos;
+        suspected |= report.peerLeaseStatus().primaryUnreachableEpoch() == group.epoch();
         // A primary can serve writes for hours without a heartbeat: its agent is dead, or holds a lease from its peers.
         long contactNanos = contactNanos(group, report, arrivedNanos);
         if (contactNanos - primaryReportNanos >= timeoutNanos && contactNanos > lastServedNanos) {
@@ -98,6 +102,7 @@ final class WriteAvailabilityTracker {
     void onPrimaryReport(ReceivedReport primary) {
         MemberReport report = primary.report();
         long arrivedNanos = primary.arrivedNanos();
+        suspected = false;
         // An agent reports an exit or a fence immediately, so writes stopped now, unless they had already stalled.
         boolean servedUntilNow =
                 servesWrites(report) || (!stopped && !stalled && arrivedNanos - primaryReportNanos < timeoutNanos);
@@ -115,7 +120,7 @@ final class WriteAvailabilityTracker {
             lowerBound = !probeStalled && report.state() == ServerState.HUNG;
             long blockedNanos = Timeouts.nanos(report.waitingMillis());
             stalled = probeStalled || blockedNanos >= timeoutNanos;
-            if (blockedNanos >= timeoutNanos) {
+            if (blockedNanos >= timeoutNanos || report.state() == ServerState.HUNG) {
                 lastServedNanos = Math.min(lastServedNanos, arrivedNanos - blockedNanos);
             }
         }
@@ -131,7 +136,7 @@ final class WriteAvailabilityTracker {
     Detection detection(long nowNanos) {
         long nanos = Math.max(0, nowNanos - lastServedNanos);
         // The timeout is at least three heartbeat intervals. An operator can fail over from a healthy primary.
-        boolean healthy = !stopped && !lowerBound && nanos <= timeoutNanos / 3;
+        boolean healthy = !stopped && !suspected && !lowerBound && nanos <= timeoutNanos / 3;
         return healthy ? Detection.NONE : new Detection(nanos / 1_000_000, lowerBound);
     }
 }

@@ -1,6 +1,5 @@
 package org.haarbiter.master.scenario;
 
-import org.haarbiter.common.model.TargetRole;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -32,6 +31,7 @@ import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PreparationTask;
 import org.haarbiter.common.model.PreparationTask.Action;
 import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.TargetRole;
 import org.haarbiter.common.scenario.ScenarioFile;
 import org.haarbiter.common.scenario.ScenarioLine;
 import org.haarbiter.master.admin.AdminBackend;
@@ -1057,10 +1057,12 @@ final class MasterScenario {
                         : ", lease " + goal.leaseMillis() + " ms, required acks " + goal.requiredAcks())
                 + (goal.peers().peers().isEmpty()
                         ? ""
-                        : goal.role() == TargetRole.REPLICA ? ", probes " + goal.peers().names() : ", peers " + goal.peers().names()
-                                + (goal.peers().leaseEnabled()
-                                        ? " (peer lease enabled)"
-                                        : " (peer lease not enabled yet)"))
+                        : goal.role() == TargetRole.REPLICA
+                                ? ", probes " + goal.peers().names()
+                                : ", peers " + goal.peers().names()
+                                        + (goal.peers().leaseEnabled()
+                                                ? " (peer lease enabled)"
+                                                : " (peer lease not enabled yet)"))
                 + (task == null || task.action() == Action.PLAN ? "" : ", task " + task.action())
                 + " (" + goal.reason() + ")";
     }

@@ -45,7 +45,7 @@ final class SimAgent extends SimAgentProcess {
     private static final long PROBE_TIMEOUT = 150_000_000;
     static final AgentTimeouts TIMEOUTS = new AgentTimeouts(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000, 1_000, 0);
     private static final AgentTimeouts EARLY_DETECTION_TIMEOUTS =
-            new AgentTimeouts(250, 50, 100, 300, 500, 500, 1_000, 10, 1_000, 750, 100);
+            new AgentTimeouts(250, 50, 100, 300, 500, 750, 1_000, 10, 1_000, 750, 100);
 
     final SimServer server;
     private final World world;
@@ -313,9 +313,6 @@ final class SimAgent extends SimAgentProcess {
                 }
                 advance(agentCore);
             });
-            if (prober.isSuspecting()) {
-                startProbe(agentCore);
-            }
         }
         if (prober.dueNanos() != Long.MAX_VALUE && prober.dueNanos() != probeWakeUpAt) {
             probeWakeUpAt = prober.dueNanos();

@@ -326,6 +326,13 @@ final class SqlProbe implements ServerProbe<ServerProcess> {
         return last.source() == null ? -1 : probeListener.sourceLastSeenMillis();
     }
 
+    /** Behind a proxy, the request may not have reached the server. */
+    @Override
+    public boolean maySleep() {
+        ServerProcess current = monitor.server();
+        return current == null || current.isIndirect();
+    }
+
     @Override
     public long extraTimeoutMillis() {
         return probeListener.isStallExpected() ? EXPECTED_STALL_MILLIS : 0;

@@ -165,7 +165,9 @@ public final class ServerMonitor<S> {
             now = nanoClock.getAsLong();
             long timeoutNanos =
                     Math.max(stallTimeoutNanos, 2 * responseNanos.max(now)) + probe.extraTimeoutMillis() * 1_000_000;
-            if (cpuMonitor.isStalled(process, timeoutNanos, 2 * stepNanos, now) && process.pollExit() == null) {
+            if (cpuMonitor.isStalled(process, timeoutNanos, 2 * stepNanos, now)
+                    && (!probe.maySleep() || process.isFrozen())
+                    && process.pollExit() == null) {
                 throw ProbeException.stalled(
                         "pid " + process.pid() + " has not responded, and none of its threads has run for "
                                 + timeoutNanos / 1_000_000 + " ms");
@@ -176,7 +178,9 @@ public final class ServerMonitor<S> {
     private Observation handleFailure(ProbeException e) {
         return switch (e.kind()) {
             case TIMEOUT -> handleNoResponse(e);
-            case STALLED -> lastInState(e.state(), e.message());
+            case STALLED ->
+                lastInState(e.state(), e.message())
+                        .withWaitingMillis((nanoClock.getAsLong() - pendingSinceNanos) / 1_000_000);
             case NOT_LISTENING, UNREACHABLE, CONNECTION_LOST -> {
                 disconnect();
                 yield handleNoResponse(e);

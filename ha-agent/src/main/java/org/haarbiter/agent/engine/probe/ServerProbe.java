@@ -45,6 +45,14 @@ public interface ServerProbe<S> {
      */
     long sourceLastSeenMillis(Observation last);
 
+    /**
+     * True if a healthy server may sleep with all its threads while a request is outstanding, as Redis does in {@code MIGRATE}. Only a frozen process
+     * then counts as stalled.
+     */
+    default boolean maySleep() {
+        return true;
+    }
+
     /** The current extension of the probe timeout, in ms, because the agent's own command is blocking the server. */
     default long extraTimeoutMillis() {
         return 0;

@@ -69,6 +69,7 @@ class ServerMonitorTest {
         /** When the response arrives, on the clock of {@link #stallMonitor}. */
         private long responseNanos;
 
+        private boolean maySleep;
         private long nowNanos;
         private final ServerMonitor<FakeProcess> stallMonitor =
                 new ServerMonitor<>(new HostPort("db", 1), this, NEVER_MILLIS, NEVER_MILLIS, () -> nowNanos);
@@ -98,6 +99,11 @@ class ServerMonitorTest {
             responseNanos = nowNanos + millis * 1_000_000;
             return stallMonitor.observe(nowNanos + 1_500_000_000).state() + " after "
                     + (nowNanos - startNanos) / 1_000_000;
+        }
+
+        @Override
+        public boolean maySleep() {
+            return maySleep;
         }
 
         @Override
@@ -157,6 +163,8 @@ class ServerMonitorTest {
         assertThat(server.probeWithDelay(0)).isEqualTo("RUNNING after 0");
         server.nowNanos += 120_000_000_000L;
         assertThat(server.probeWithDelay(1_000)).isEqualTo("HUNG after 250");
+        server.maySleep = true;
+        assertThat(server.probeWithDelay(1_000)).isEqualTo("RUNNING after 1000");
     }
 
     @Test

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  *     member
  * @param activeClusters the members for which a node's agent recently reported that the cluster is active
  * @param positions the positions that the group's primaries have reported
- * @param maxGapNanos the longest gap between heartbeats of each live member whose heartbeats were recently late
+ * @param maxGapNanos the longest recent gap between the heartbeats of each member
  * @param epochs the stamps that the agents have reported
  * @param observedPrimary the primary while the group is not adopted
  * @param inPriorityOrder whether groups are being evaluated in priority order, so that this group may take a free slot

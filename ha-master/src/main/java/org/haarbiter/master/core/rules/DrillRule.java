@@ -1,6 +1,7 @@
 package org.haarbiter.master.core.rules;
 
 import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.rules.Verdict.Fire;
 import org.haarbiter.master.core.rules.Verdict.Skip;
@@ -23,7 +24,11 @@ final class DrillRule {
             return new Skip("the drill has taken down " + group.primary() + ": " + failureReason);
         }
         // The primary's lease is not renewed during the drill and must not expire.
-        int timeoutMillis = snapshot.timeouts().leaseMillis() / 2;
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        long timeoutMillis = (primary == null
+                        ? snapshot.timeouts().leaseMillis()
+                        : GoalPlanner.steadyLeaseMillis(group, primary.report(), snapshot.timeouts()))
+                / 2;
         if (snapshot.phaseNanos() < Timeouts.nanos(timeoutMillis)) {
             return new Skip("waiting for the agent of " + group.primary() + " to kill its server");
         }

@@ -312,7 +312,9 @@ public final class GoalPlanner {
                 TargetRole.PRIMARY,
                 null,
                 targetPosition,
-                leaseMillis(group, lastReport.report(), timeouts),
+                group.phase() instanceof Phase.Steady
+                        ? steadyLeaseMillis(group, lastReport.report(), timeouts)
+                        : timeouts.leaseMillis(),
                 requiredAcks,
                 false,
                 null,
@@ -320,12 +322,15 @@ public final class GoalPlanner {
                 "primary of epoch " + group.epoch());
     }
 
-    /** A failover of a group that is not lossless waits for the lease, so its primary gets the shortest that its agent accepts. */
-    private static long leaseMillis(Group group, MemberReport primary, Timeouts timeouts) {
+    /**
+     * A failover of a group that is not lossless waits for the lease, so its primary gets the shortest that its agent
+     * accepts. It needs the full one to outlast a leader election without peer leases.
+     */
+    static long steadyLeaseMillis(Group group, MemberReport primary, Timeouts timeouts) {
         long requested = primary.peerLeaseStatus().requestedLeaseMillis();
-        return group.isLosslessByAcks() || requested == 0
-                ? timeouts.leaseMillis()
-                : Math.min(requested, timeouts.leaseMillis());
+        boolean shortened =
+                requested > 0 && !group.isLosslessByAcks() && timeouts.onQuorumLoss() == QuorumLossPolicy.PEER_LEASE;
+        return shortened ? Math.min(requested, timeouts.leaseMillis()) : timeouts.leaseMillis();
     }
 
     /** The primary's agent, if the replicas' probes of its host can start a failover. */

@@ -18,7 +18,7 @@ final class PrimaryUnreachableRule {
     /** One replica takes over, and another must acknowledge its commits. */
     private static final int MIN_PROBING_REPLICAS = 2;
 
-    /** The shortest gap in the primary's heartbeats that counts as evidence: just over the default interval. */
+    /** A heartbeat is overdue after this time, which is just over the default interval, or a tenth more than its longest recent gap. */
     private static final long MIN_HEARTBEAT_GAP_NANOS = Timeouts.nanos(300);
 
     static Verdict check(GroupSnapshot snapshot) {
@@ -110,7 +110,8 @@ final class PrimaryUnreachableRule {
             return new Skip(primary + " is reachable");
         }
         long gapNanos = snapshot.nowNanos() - primaryReport.arrivedNanos();
-        long minGapNanos = Math.max(MIN_HEARTBEAT_GAP_NANOS, snapshot.heartbeatTimeoutNanos(primary) / 5);
+        long minGapNanos =
+                Math.max(MIN_HEARTBEAT_GAP_NANOS, snapshot.maxGapNanos().getOrDefault(primary, 0L) * 11 / 10);
         String cause = "no heartbeat from " + primary + " for " + gapNanos / 1_000_000
                 + " ms, and its host responds to no probe from " + String.join(", ", reporters);
         return gapNanos < minGapNanos
