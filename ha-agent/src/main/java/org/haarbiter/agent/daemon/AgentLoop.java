@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -19,6 +18,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
@@ -203,13 +203,19 @@ public final class AgentLoop implements AutoCloseable {
         this.exportDirectory = exportDirectory;
         this.nextHeartbeatNanos = ticker.nanos();
         engine.onExit((instance, evidence) -> {
-            post(() -> core.onProcessExit(instance, evidence));
+            postExit(instance, evidence);
             LOG.warn("server process exited: {} ({})", evidence, instance);
         });
         if (virtualIps != null) {
             virtualIps.start();
         }
-        post(() -> {});
+        // Starts the loop. The core ignores this exit, but a real one then does not wait for the JVM to link the
+        // lambda.
+        postExit("", "");
+    }
+
+    private void postExit(String instance, String evidence) {
+        post(() -> core.onProcessExit(instance, evidence));
     }
 
     /** Processes a leader's response. Call on the loop thread. */
@@ -555,10 +561,12 @@ public final class AgentLoop implements AutoCloseable {
             });
             // Log last: writing a log line takes as long as the command, and the group is waiting for the result.
             if (problem == null && !routine) {
+                long tenthsOfMillis = (endNanos - startNanos) / 100_000;
                 LOG.info(
-                        "step {} done in {} ms",
+                        "step {} done in {}.{} ms",
                         step.getClass().getSimpleName(),
-                        String.format(Locale.ROOT, "%.1f", (endNanos - startNanos) / 1e6));
+                        tenthsOfMillis / 10,
+                        tenthsOfMillis % 10);
             }
         });
         if (loggedProblem == null && !routine) {
@@ -616,6 +624,7 @@ public final class AgentLoop implements AutoCloseable {
      */
     private @Nullable Observation runStep(Step step) throws EngineException {
         Duration timeout = Duration.ofMillis(timing.commandTimeoutMillis());
+        BooleanSupplier leaseValid = () -> !closed && core.hasLease(step.epoch(), ticker.nanos());
         switch (step.kind()) {
             case FENCE -> engine.fence(Duration.ofMillis(timing.fenceTimeoutMillis()), this::graceNanos);
             case DRAIN -> {
@@ -626,19 +635,10 @@ public final class AgentLoop implements AutoCloseable {
                 return engine.seal(timeout);
             }
             case SERVE_REPLICAS -> engine.serveReplicas(timeout);
-            case PROMOTE ->
-                engine.promote(
-                        ((Step.Promote) step).request(),
-                        () -> !closed && core.hasLease(step.epoch(), ticker.nanos()),
-                        timeout);
+            case PROMOTE -> engine.promote(((Step.Promote) step).request(), leaseValid, timeout);
             case ELECT -> {
                 Step.Elect elect = (Step.Elect) step;
-                engine.elect(
-                        elect.epoch(),
-                        elect.role(),
-                        elect.primary(),
-                        () -> !closed && core.hasLease(step.epoch(), ticker.nanos()),
-                        timeout);
+                engine.elect(elect.epoch(), elect.role(), elect.primary(), leaseValid, timeout);
             }
             case FINISH_PROMOTION -> engine.finishPromotion(timeout);
             case FOLLOW -> engine.follow(((Step.Follow) step).request(), timeout);

@@ -407,23 +407,24 @@ public final class ServerProcess implements WatchedProcess, AutoCloseable {
      * Raises the priority of the process's main thread above the caller's, if permitted (CAP_SYS_NICE). For a server
      * that does all its work in that thread and must respond quickly.
      *
-     * @return an action that restores the former priority, once all callers of this method are done
+     * @return true if the caller must call {@link #restorePriority}
      */
-    public synchronized Runnable boostPriority() {
+    public synchronized boolean boostPriority() {
         try {
             if (boostCount == 0) {
                 nicenessBefore = Niceness.ofThread(pid);
                 Niceness.setThread(pid, Math.min(nicenessBefore, Niceness.boostedFromCaller()));
             }
             boostCount++;
-            return this::restorePriority;
+            return true;
         } catch (IOException e) {
             LOG.debug("cannot raise the priority of server process {}: {}", pid, e.getMessage());
-            return () -> {};
+            return false;
         }
     }
 
-    private synchronized void restorePriority() {
+    /** Restores the former priority, once all callers of {@link #boostPriority} are done. */
+    public synchronized void restorePriority() {
         boostCount--;
         try {
             if (boostCount == 0 && pollExit() == null) {

@@ -103,15 +103,14 @@ class ServerProcessTest {
         int pid = (int) parent.pid();
         try (ServerProcess process = ServerProcess.of(pid)) {
             int before = Niceness.ofThread(pid);
-            Runnable first = process.boostPriority();
-            Runnable second = process.boostPriority();
-            Assumptions.assumeTrue(Niceness.ofThread(pid) < before, "needs CAP_SYS_NICE");
+            boolean raisedTwice = process.boostPriority() && process.boostPriority();
+            Assumptions.assumeTrue(raisedTwice && Niceness.ofThread(pid) < before, "needs CAP_SYS_NICE");
             parent.outputWriter().append("go\n").flush();
             int child = Integer.parseInt(parent.inputReader().readLine());
-            first.run();
+            process.restorePriority();
             assertThat(List.of(Niceness.ofThread(pid), Niceness.ofThread(child)))
                     .containsOnly(Niceness.boostedFromCaller());
-            second.run();
+            process.restorePriority();
             assertThat(List.of(Niceness.ofThread(pid), Niceness.ofThread(child)))
                     .containsOnly(before);
         } finally {

@@ -4,7 +4,6 @@ import static org.haarbiter.common.model.position.MariadbGtidSet.parse;
 
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.engine.EngineException;
@@ -787,7 +786,7 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     private static String formatSeconds(long nanos) {
-        return String.format(Locale.ROOT, "%.3f", nanos / 1e9);
+        return nanos / 1_000_000 + "e-3";
     }
 
     private void configureSource(

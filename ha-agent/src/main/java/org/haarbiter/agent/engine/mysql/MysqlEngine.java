@@ -3,7 +3,6 @@ package org.haarbiter.agent.engine.mysql;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
@@ -466,7 +465,7 @@ public final class MysqlEngine extends SqlEngine {
                     (polled ? NO_OP : startLogSql)
                             + ";SELECT GTID_SUBTRACT(" + SqlLiterals.quote(target) + ", @@global.gtid_executed);"
                             + "SELECT WAIT_FOR_EXECUTED_GTID_SET(" + SqlLiterals.quote(target) + ", "
-                            + String.format(Locale.ROOT, "%.3f", stepMillis / 1000.0) + ")",
+                            + stepMillis + "e-3)",
                     deadline + WAIT_STEP_MILLIS * 1_000_000);
             missing = polled ? missing : results.get(1).text(0, 0);
             if (results.get(2).text(0, 0).equals("0")) {

@@ -283,20 +283,6 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         return sourceChecker.checkConnectivity(server, timeout);
     }
 
-    private interface Command {
-        @Nullable
-        Observation run() throws EngineException;
-    }
-
-    private @Nullable Observation trackWritability(Command action) throws EngineException {
-        local.monitor().writability().beginEnablingWrites();
-        try {
-            return action.run();
-        } finally {
-            local.monitor().writability().endEnablingWrites();
-        }
-    }
-
     @Override
     public final void promote(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
             throws EngineException {
@@ -306,14 +292,16 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
         try {
             rebuilds.requireCompleteData("enabling writes");
             recordOriginals();
-            trackWritability(() -> {
+            local.monitor().writability().beginEnablingWrites();
+            try {
                 enableWrites(request, leaseValid, timeout);
                 externalChannel.resume();
                 stallResolver.onPromoted();
                 stallResolver.onRequiredAcksSet();
                 scheduleChannelRestart();
-                return null;
-            });
+            } finally {
+                local.monitor().writability().endEnablingWrites();
+            }
         } finally {
             local.shutdownLock().unlock();
         }
@@ -407,9 +395,14 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             // First, so that the position is final and clients do not wait for the stop.
             externalChannel.suspend(local.process(), deadline);
             // A failed drain enables writes again.
-            Observation observation = trackWritability(() -> drainWrites(deadline));
-            drained = true;
-            return observation;
+            local.monitor().writability().beginEnablingWrites();
+            try {
+                Observation observation = drainWrites(deadline);
+                drained = true;
+                return observation;
+            } finally {
+                local.monitor().writability().endEnablingWrites();
+            }
         } catch (MysqlException e) {
             throw commands.failure("stopping the external channel for a switchover", e);
         } finally {

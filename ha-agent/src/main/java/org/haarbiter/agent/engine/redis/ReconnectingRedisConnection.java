@@ -29,7 +29,12 @@ final class ReconnectingRedisConnection implements AutoCloseable {
 
     /** Runs commands; the first error is thrown. */
     List<Object> run(RedisProcess server, long deadlineNanos, String[]... commands) throws RedisException {
-        return withConnection(server, deadlineNanos, active -> active.run(deadlineNanos, List.of(commands)));
+        return run(server, deadlineNanos, List.of(commands));
+    }
+
+    /** Runs commands; the first error is thrown. */
+    List<Object> run(RedisProcess server, long deadlineNanos, List<String[]> commands) throws RedisException {
+        return withConnection(server, deadlineNanos, active -> active.run(deadlineNanos, commands));
     }
 
     /** Runs commands; errors are returned among the replies. */

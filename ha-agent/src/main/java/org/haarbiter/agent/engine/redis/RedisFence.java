@@ -60,16 +60,19 @@ final class RedisFence {
      */
     void run(Command command, Consumer<RedisProcess> onDemoted, GracePeriod gracePeriod) throws EngineException {
         RedisProcess target = monitor.requireKnown("fencing");
-        Runnable restorePriority = () -> {};
+        boolean raised = false;
+        boolean alive = target.process().pollExit() == null;
         try {
-            if (target.process().pollExit() == null) {
-                restorePriority = raisePriority(target, connections);
+            if (alive) {
+                raised = target.process().boostPriority();
                 if (fenceOrKill(command, target, gracePeriod)) {
                     onDemoted.accept(target);
                 }
             }
         } finally {
-            restorePriority.run();
+            if (alive) {
+ restorePriority(target, raised);
+}
             // A fence may be the last thing that this process does.
             connections.changeLog().flush();
         }
@@ -83,17 +86,11 @@ final class RedisFence {
      */
     void lift(ReconnectingRedisConnection connection, RedisProcess target, List<String[]> commands, long deadline)
             throws RedisException, EngineException {
-        boolean[] sent = {false};
+        AtMostOnce attempt = new AtMostOnce(commands, deadline);
         try {
-            connection.withConnection(target, deadline, open -> {
-                if (sent[0]) {
-                    throw RedisException.lost("the connection was lost while a command to enable writes was in flight");
-                }
-                sent[0] = true;
-                return open.run(deadline, commands);
-            });
+            connection.withConnection(target, deadline, attempt);
         } catch (RedisException e) {
-            if (sent[0]
+            if (attempt.tried
                     && e.kind() == RedisException.Kind.NO_RESPONSE
                     && target.process().pollExit() == null) {
                 exitHandler.kill(
@@ -105,19 +102,35 @@ final class RedisFence {
     }
 
     /**
-     * Raises the server's CPU priority above the agents', which normally take precedence. A server must not wait behind them while it may
-     * be killed for a timeout, or while clients are waiting.
-     *
-     * @return the action that restores the priority
+     * Ends a boost of the server's CPU priority above the agents', which normally take precedence. A server must not wait behind them while
+     * it may be killed for a timeout, or while clients are waiting.
      */
-    static Runnable raisePriority(RedisProcess server, RedisConnections connections) {
-        Runnable restorePriority = server.process().boostPriority();
-        return () -> {
-            restorePriority.run();
-            connections
-                    .changeLog()
-                    .add("raised its CPU priority for the duration of the step, if CAP_SYS_NICE allows it");
-        };
+    void restorePriority(RedisProcess server, boolean raised) {
+        if (raised) {
+            server.process().restorePriority();
+        }
+        connections.changeLog().add("raised its CPU priority for the duration of the step, if CAP_SYS_NICE allows it");
+    }
+
+    /** Not a lambda: the first promotion would spend milliseconds on linking it, whereas a class is in the CDS archive. */
+    private static final class AtMostOnce implements ReconnectingRedisConnection.Callback<List<Object>> {
+        private final List<String[]> commands;
+        private final long deadline;
+        private boolean tried;
+
+        AtMostOnce(List<String[]> commands, long deadline) {
+            this.commands = commands;
+            this.deadline = deadline;
+        }
+
+        @Override
+        public List<Object> call(RedisConnection connection) throws RedisException {
+            if (tried) {
+                throw RedisException.lost("the connection was lost while a command to enable writes was in flight");
+            }
+            tried = true;
+            return connection.run(deadline, commands);
+        }
     }
 
     private boolean fenceOrKill(Command command, RedisProcess target, GracePeriod gracePeriod) throws EngineException {

@@ -96,8 +96,7 @@ final class RedisOperations {
     private Snapshot readSnapshot(String operation, long deadline) throws EngineException {
         RedisProcess server = monitor.requireAlive();
         try {
-            List<Object> responses = commandConnection.withConnection(
-                    server, deadline, conn -> conn.run(deadline, RedisProbe.PROBE_COMMANDS));
+            List<Object> responses = commandConnection.run(server, deadline, RedisProbe.PROBE_COMMANDS);
             return new Snapshot(
                     server,
                     ServerInfo.parse(RedisConnection.text(responses.get(0))),
@@ -127,20 +126,6 @@ final class RedisOperations {
 
     void fence(GracePeriod gracePeriod) throws EngineException {
         fence.run(this::demote, target -> disconnectAllClients(fenceConnection, target), gracePeriod);
-    }
-
-    private interface Action {
-        @Nullable
-        Observation run() throws EngineException;
-    }
-
-    private @Nullable Observation withRaisedPriority(RedisProcess server, Action action) throws EngineException {
-        Runnable restorePriority = RedisFence.raisePriority(server, connections);
-        try {
-            return action.run();
-        } finally {
-            restorePriority.run();
-        }
     }
 
     /** Makes the server a read-only replica. Returns true if it was a primary. */
@@ -199,7 +184,12 @@ final class RedisOperations {
     @Nullable
     Observation seal(long deadline) throws EngineException {
         RedisProcess server = monitor.requireAlive();
-        return withRaisedPriority(server, () -> seal(server, deadline));
+        boolean raised = server.process().boostPriority();
+        try {
+            return seal(server, deadline);
+        } finally {
+            fence.restorePriority(server, raised);
+        }
     }
 
     private @Nullable Observation seal(RedisProcess server, long deadline) throws EngineException {
@@ -232,7 +222,7 @@ final class RedisOperations {
         commands.add(STOP_REPLICATION);
         commands.addAll(RedisProbe.PROBE_COMMANDS);
         int generation = writability.generation();
-        List<Object> replies = commandConnection.withConnection(server, deadline, conn -> conn.run(deadline, commands));
+        List<Object> replies = commandConnection.run(server, deadline, commands);
         if (ServerInfo.parse(RedisConnection.text(replies.get(2))).rejectsWrites()) {
             writability.markFenced(generation);
         }
@@ -344,10 +334,13 @@ final class RedisOperations {
     // Promotion.
 
     void promote(PromoteRequest request, BooleanSupplier leaseValid, long deadline) throws EngineException {
-        Object unused = withRaisedPriority(monitor.requireAlive(), () -> {
+        RedisProcess server = monitor.requireAlive();
+        boolean raised = server.process().boostPriority();
+        try {
             enableWrites(request, leaseValid, deadline);
-            return null;
-        });
+        } finally {
+            fence.restorePriority(server, raised);
+        }
     }
 
     private void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, long deadline)

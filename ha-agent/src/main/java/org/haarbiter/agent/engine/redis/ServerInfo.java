@@ -164,10 +164,11 @@ record ServerInfo(
             }
             String name = line.substring(0, colon);
             String value = line.substring(colon + 1);
-            if (DATABASE.matcher(name).matches()) {
+            // The prefixes spare almost all of the 150 lines a regular expression. A failover waits for this method.
+            if (name.startsWith("db") && DATABASE.matcher(name).matches()) {
                 keys += Long.parseLong(field(value, "keys"));
                 expiring += Long.parseLong(field(value, "expires"));
-            } else if (REPLICA.matcher(name).matches()) {
+            } else if (name.startsWith("slave") && REPLICA.matcher(name).matches()) {
                 if (field(value, "state").equals("online")) {
                     replicas.add(new Replica(
                             field(value, "ip") + ":" + field(value, "port"), Integer.parseInt(field(value, "lag"))));

@@ -249,12 +249,12 @@ public final class MysqlConnection implements AutoCloseable {
         System.arraycopy(text, 0, packet, 1, text.length);
         pending = true;
         lastQuery = null;
-        secrets = PasswordRedactor.findPasswords(sql);
         resultState = ResultState.HEADER;
         results = new ArrayList<>();
         sequence = 0;
         write(packet);
-        // After the write, so that the server works while the line is logged.
+        // After the write, so that the server works meanwhile.
+        secrets = PasswordRedactor.findPasswords(sql);
         changeLog.onSent(sql);
     }
 

@@ -83,7 +83,8 @@ public final class ReconnectingMysqlConnection implements AutoCloseable {
     public void keepAlive(ServerProcess server, long deadlineNanos) throws MysqlException {
         if (lock.tryLock()) {
             try {
-                withSession(server, deadlineNanos, s -> s.run("DO 0", deadlineNanos));
+                // Resumable like a seal, which then finds this code linked.
+                run(server, new ResumableQuery("DO 0"), deadlineNanos);
             } finally {
                 lock.unlock();
             }
