@@ -85,7 +85,8 @@ YAML
     "$scripts/ha-master" --config "$work/m$i/ha-master.yaml" >"$work/m$i/log" 2>&1 &
     masters+=($!)
   done
-  await 'leading in term' "$work"/m{1,2,3}/log && await 'is up' "$work/m1/log" && query_status $((port + 2))
+  await 'leading in term' "$work"/m{1,2,3}/log && await 'is up' "$work/m1/log" && await 'warm-up simulated' "$work/m1/log" &&
+    query_status $((port + 2))
 }
 
 # query_status PORT: calls the admin API, so that its classes are archived too.

@@ -90,6 +90,7 @@ final class AgentProcess {
         awaitStarts();
         unit.notifyReady();
         Niceness.deprioritizeCompilerThreads();
+        AgentWarmup.start();
         while (true) {
             if (!multiServer
                     && !supervisors.isEmpty()

@@ -112,6 +112,15 @@ public final class Niceness {
         }
     }
 
+    /** Lowers the priority of the calling thread as far as that of the compiler threads, for work that can wait. */
+    public static void deprioritizeCurrentThread() {
+        try {
+            setThread(0, Math.min(ofThread(0) + NICE_STEP, MAX_NICE));
+        } catch (IOException e) {
+            LOG.warn("cannot lower the priority of a background thread: {}", e.getMessage());
+        }
+    }
+
     private static String threadName(long pid, String thread) throws IOException {
         Path file = Path.of("/proc/" + pid + "/task/" + thread + "/comm");
         try {

@@ -72,7 +72,7 @@ final class FrameDecoder extends ProtobufVarint32FrameDecoder {
         }
     }
 
-    private static LinkFrame parse(ByteBuffer message) throws WireException {
+    static LinkFrame parse(ByteBuffer message) throws WireException {
         try {
             if (message.remaining() > FIELD_COUNT_THRESHOLD_BYTES) {
                 countFields(CodedInputStream.newInstance(message.duplicate()), LinkFrame.getDescriptor(), 0);

@@ -7,6 +7,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -94,7 +95,11 @@ import org.slf4j.LoggerFactory;
 public final class MasterNode implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MasterNode.class);
     private static final int SNAPSHOT_INTERVAL_SECONDS = 600;
-    private static final int WARMUP_SWITCHES = 100;
+
+    /** Enough for the JVM to compile their code at the thresholds that the launcher sets. */
+    private static final int WARMUP_SWITCHES = 72;
+
+    private static final Duration WARMUP_PAUSE = Duration.ofMillis(30);
 
     /** Notified when the node cannot continue; the process must then stop. */
     @FunctionalInterface
@@ -479,7 +484,7 @@ public final class MasterNode implements AutoCloseable {
     /** Runs the warm-up in the background during startup, so that it does not delay the first leader. */
     private void startWarmup() {
         DaemonThreads.create("warmup", () -> {
-                    int completed = new Warmup(timeouts, codec).run(WARMUP_SWITCHES);
+                    int completed = new Warmup(timeouts, codec, dns::desiredRecords).run(WARMUP_SWITCHES, WARMUP_PAUSE);
                     LOG.info("warm-up simulated {} switches in memory, {} completed", WARMUP_SWITCHES, completed);
                     Niceness.deprioritizeCompilerThreads();
                 })

@@ -1,27 +1,41 @@
 package org.haarbiter.master.loop;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.haarbiter.common.api.AdminCommand;
 import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.ConfigSnapshot;
 import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.EpochStamp;
 import org.haarbiter.common.model.Heartbeat;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.MemberReport;
 import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ReplicaConnections;
 import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ResourceUsage;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerStatus;
 import org.haarbiter.common.model.WatchdogStatus;
 import org.haarbiter.common.model.position.PositionKind;
+import org.haarbiter.common.protocol.WireException;
+import org.haarbiter.common.transport.InMemoryLink;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.HeartbeatResponder;
 import org.haarbiter.master.core.observed.AdoptionMode;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.ClusterState;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Invariants;
 import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
@@ -33,10 +47,21 @@ import org.jspecify.annotations.Nullable;
 public final class Warmup {
     private static final String GROUP = "warm-up";
     private static final long STEP_NANOS = 1_000_000;
-    private static final String GTID_PREFIX = "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-";
+
+    /** Each has its own position parser, and Redis has its own rules. */
+    private static final List<PositionKind> KINDS =
+            List.of(PositionKind.MYSQL_GTID, PositionKind.MARIADB_GTID, PositionKind.REPLICATION_OFFSET);
+
+    private static final int ROUNDS_PER_SWITCHOVER = 4;
+
+    private static final ConfigSnapshot CONFIG = new ConfigSnapshot(
+            GROUP, new TreeMap<>(Map.of("app", "0")), new TreeMap<>(Map.of(ConfigSnapshot.DATABASES, "16")));
 
     private final Timeouts timeouts;
     private final StateCodec codec;
+    private final Consumer<Group> onChanged;
+    private final TreeMap<String, InMemoryLink> links = new TreeMap<>();
+    private PositionKind kind = PositionKind.MYSQL_GTID;
     private ClusterState state = ClusterState.empty();
     private long nowNanos;
     private long index;
@@ -47,85 +72,191 @@ public final class Warmup {
 
     private long transactions = 100;
 
-    /** Creates a warm-up with the real arbiter's timeouts. */
-    public Warmup(Timeouts timeouts, StateCodec codec) {
+    /**
+     * Creates a warm-up with the real arbiter's timeouts.
+     *
+     * @param onChanged further code to warm up, which gets the fake group after each entry. It must have no side effects
+     */
+    public Warmup(Timeouts timeouts, StateCodec codec, Consumer<Group> onChanged) {
         this.timeouts = timeouts.withPolicies(timeouts.policies().withAdoption(AdoptionMode.AUTOMATIC));
         this.codec = codec;
+        this.onChanged = onChanged;
     }
 
     /**
-     * Runs the given number of switches, alternating failovers and switchovers; 100 take about a second.
+     * Runs the given number of switches. Every 12 include three failovers and a switchover each of MySQL, MariaDB and Redis.
      *
+     * @param pause the pause after each switch. The JVM postpones or drops compilations while its queue is long, and the first
+     *     real switch would then request them again
      * @return the number completed; fewer than requested indicates a bug in the rules
      */
-    public int run(int rounds) {
+    public int run(int rounds, Duration pause) {
         int completed = 0;
-        for (int round = 0; round < rounds; round++) {
-            Arbiter arbiter = adoptGroup();
-            if (round % 2 == 0) {
-                failOver(arbiter);
-            } else {
-                switchOver(arbiter);
+        try {
+            for (int round = 0; round < rounds; round++) {
+                kind = KINDS.get(round % KINDS.size());
+                completed += new Round().run(round % ROUNDS_PER_SWITCHOVER == 1) ? 1 : 0;
+                LockSupport.parkNanos(pause.toNanos());
             }
-            completed += switchCompleted() ? 1 : 0;
+            codec.state(codec.state(state));
+        } catch (IOException | WireException e) {
+            throw new IllegalStateException("a codec cannot read its own output", e);
         }
         return completed;
     }
 
-    private Arbiter adoptGroup() {
-        state = ClusterState.empty();
-        Arbiter arbiter = new Arbiter(timeouts, QuorumTopology.SINGLE, nowNanos);
-        arbiter.onLeaderStarted(1, nowNanos);
-        long step = idleStepNanos();
-        for (long waited = 0;
-                waited <= timeouts.waits().adoptionDelayMillis() * 1_000_000L + 2 * step;
-                waited += step) {
-            sendHeartbeat(arbiter, "a", 1, ServerState.RUNNING, null, 0, 0, 0);
-            sendHeartbeat(arbiter, "b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
-            sendHeartbeat(arbiter, "c", 3, ServerState.RUNNING, address(1), 0, 0, 0);
-            decide(arbiter);
-            nowNanos += step;
+    /** One switch from member a to member b, with a new arbiter. */
+    private final class Round {
+        private final Arbiter arbiter = new Arbiter(timeouts, QuorumTopology.SINGLE, nowNanos);
+        private final HeartbeatResponder<InMemoryLink> responder = new HeartbeatResponder<>(arbiter, 0, 0);
+
+        /** Returns true if the switch completes. */
+        boolean run(boolean switchover) throws IOException, WireException {
+            adoptGroup();
+            if (switchover) {
+                switchOver();
+            } else {
+                failOver();
+            }
+            completePromotion();
+            return state.recentEvents().stream().anyMatch(e -> e.kind().equals("switch-completed") && e.epoch() == 2);
         }
-        sendHeartbeat(arbiter, "a", 1, ServerState.RUNNING, null, 1, 0, 0);
-        decide(arbiter);
-        return arbiter;
-    }
 
-    private void failOver(Arbiter arbiter) {
-        sendHeartbeat(arbiter, "a", 1, ServerState.DEAD, null, 0, 0, 0);
-        sendHeartbeat(arbiter, "b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
-        sendHeartbeat(arbiter, "c", 3, ServerState.RUNNING, address(1), 0, 0, 0);
-        decide(arbiter);
-        sendHeartbeat(arbiter, "b", 2, ServerState.RUNNING, address(1), 0, 2, 0);
-        sendHeartbeat(arbiter, "c", 3, ServerState.RUNNING, address(1), 0, 2, 0);
-        decide(arbiter);
-        completePromotion(arbiter);
-    }
+        private void adoptGroup() throws IOException, WireException {
+            state = ClusterState.empty();
+            responder.onLeaderStarted(1, nowNanos);
+            long step = idleStepNanos();
+            for (long waited = 0;
+                    waited <= timeouts.waits().adoptionDelayMillis() * 1_000_000L + 2 * step;
+                    waited += step) {
+                sendHeartbeat("a", 1, ServerState.RUNNING, null, 0, 0, 0);
+                sendHeartbeat("b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
+                sendHeartbeat("c", 3, ServerState.RUNNING, address(1), 0, 0, 0);
+                decide();
+                nowNanos += step;
+            }
+            sendHeartbeat("a", 1, ServerState.RUNNING, null, 1, 0, 0);
+            decide();
+        }
 
-    /** Repoints replica c to candidate b, then drains primary a. */
-    private void switchOver(Arbiter arbiter) {
-        AdminCommand command = new AdminCommand.Switchover(GROUP, "b", 0, 0, "warm-up", "warm-up");
-        commit(arbiter, arbiter.submitCommand(command, nowNanos, 0).entry());
-        for (int probe = 0; probe < 3; probe++) {
+        private void failOver() throws IOException, WireException {
+            sendHeartbeat("a", 1, ServerState.DEAD, null, 0, 0, 0);
+            sendHeartbeat("b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
+            sendHeartbeat("c", 3, ServerState.RUNNING, address(1), 0, 0, 0);
+            decide();
             transactions++;
-            sendHeartbeat(arbiter, "a", 1, ServerState.RUNNING, null, 1, 0, 0);
-            sendHeartbeat(arbiter, "b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
-            sendHeartbeat(arbiter, "c", 3, ServerState.RUNNING, address(2), 0, 0, 0);
-            decide(arbiter);
+            sendHeartbeat("b", 2, ServerState.RUNNING, address(1), 0, 2, 0);
+            decide();
+            sendHeartbeat("c", 3, ServerState.RUNNING, address(1), 0, 2, 0);
+            decide();
         }
-        sendHeartbeat(arbiter, "a", 1, ServerState.RUNNING, null, 0, 0, 2);
-        sendHeartbeat(arbiter, "b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
-        decide(arbiter);
-        completePromotion(arbiter);
-    }
 
-    private void completePromotion(Arbiter arbiter) {
-        sendHeartbeat(arbiter, "b", 2, ServerState.RUNNING, null, 2, 0, 0);
-        decide(arbiter);
-        nowNanos += idleStepNanos();
-        decide(arbiter);
-        arbiter.onDnsVerified(GROUP, 2, Collections.emptySortedSet(), nowNanos);
-        decide(arbiter);
+        /** Repoints replica c to candidate b, then drains primary a. */
+        private void switchOver() throws IOException, WireException {
+            AdminCommand command = new AdminCommand.Switchover(GROUP, "b", 0, 0, "warm-up", "warm-up");
+            commit(arbiter.submitCommand(command, nowNanos, 0).entry());
+            for (int probe = 0; probe < 3; probe++) {
+                transactions++;
+                sendHeartbeat("a", 1, ServerState.RUNNING, null, 1, 0, 0);
+                sendHeartbeat("b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
+                sendHeartbeat("c", 3, ServerState.RUNNING, address(2), 0, 0, 0);
+                decide();
+            }
+            sendHeartbeat("a", 1, ServerState.RUNNING, null, 0, 0, 2);
+            sendHeartbeat("b", 2, ServerState.RUNNING, address(1), 0, 0, 0);
+            decide();
+        }
+
+        private void completePromotion() throws IOException, WireException {
+            sendHeartbeat("c", 3, ServerState.RUNNING, address(2), 0, 0, 0);
+            decide();
+            sendHeartbeat("b", 2, ServerState.RUNNING, null, 2, 0, 0);
+            decide();
+            nowNanos += idleStepNanos();
+            decide();
+            arbiter.onDnsVerified(GROUP, 2, Collections.emptySortedSet(), nowNanos);
+            decide();
+        }
+
+        private void decide() throws IOException, WireException {
+            nowNanos += STEP_NANOS;
+            commit(arbiter.decide(GROUP, nowNanos, 0));
+            HeartbeatResponder<InMemoryLink>.ConfirmationRound round = responder.maybeStartRound(nowNanos);
+            if (round != null) {
+                responder.onRoundEnded(round, true);
+            }
+            for (HeartbeatResponder.Reply<InMemoryLink> reply : responder.takeResponses()) {
+                reply.path().transfer(reply.response());
+            }
+        }
+
+        private void commit(@Nullable LogEntry entry) throws IOException {
+            if (entry == null) {
+                return;
+            }
+            responder.onProposed(GROUP);
+            ClusterState before = state;
+            state = codec.entry(codec.entry(entry)).applyTo(before, ++index);
+            String violation = Invariants.findViolation(before, state, entry);
+            if (violation != null) {
+                throw new IllegalStateException("the warm-up violates an invariant: " + violation);
+            }
+            MasterLoop.newEvents(before, state).forEach(codec::line);
+            state.changedSince(before).forEach(onChanged);
+            arbiter.onApplied(state, nowNanos);
+            // No hooks are run: the hook of a started switch is reported as finished immediately.
+            arbiter.onHookFinished(GROUP, index, "");
+            responder.onCommitted(GROUP);
+        }
+
+        private void sendHeartbeat(
+                String member,
+                int memberNumber,
+                ServerState serverState,
+                @Nullable HostPort source,
+                long writableEpoch,
+                long sealedEpoch,
+                long fencedEpoch)
+                throws WireException {
+            String position = position();
+            long previousSequence = lastSequences.getOrDefault(member, 0L);
+            lastSequences.put(member, ++sequence);
+            Group group = state.group(GROUP);
+            long epoch = group == null ? 0 : group.epoch();
+            MemberReport report = new MemberReport(
+                            new MemberReport.Identity(GROUP, member, "local", "memory", kind, address(memberNumber)),
+                            new ServerStatus(
+                                    serverState,
+                                    "",
+                                    "boot/" + memberNumber,
+                                    serverId(memberNumber),
+                                    "1",
+                                    writableEpoch > 0),
+                            new ReplicationStatus(source, source != null, true, position, position, 0, 0),
+                            new MemberReport.Epochs(1, epoch, sealedEpoch, fencedEpoch, writableEpoch),
+                            new AckStatus(
+                                    2,
+                                    Math.min(1, kind.maxRequiredAcks()),
+                                    0,
+                                    ReplicaConnections.of(2, List.of(connection(2), connection(3)))),
+                            new MemberReport.DataStatus(true, false, "", false),
+                            100,
+                            new PeerLeaseStatus(
+                                    address(memberNumber),
+                                    List.of(),
+                                    epoch,
+                                    false,
+                                    -1,
+                                    group == null ? EpochStamp.NONE : group.stamp()),
+                            WatchdogStatus.NONE,
+                            null,
+                            List.of(Problem.warning(ProblemCode.AGENT_NOT_GUARDED, "A warm-up.", "")),
+                            Eligibility.UNKNOWN.withConfig(CONFIG))
+                    .withUsage(List.of(new ResourceUsage(ResourceUsage.Resource.DISK, 1, 2)));
+            InMemoryLink link = links.computeIfAbsent(member, name -> InMemoryLink.ofMaster());
+            responder.recordHeartbeat(
+                    link.transfer(new Heartbeat(memberNumber, sequence, previousSequence, report)), nowNanos, link);
+        }
     }
 
     /**
@@ -136,82 +267,23 @@ public final class Warmup {
         return timeouts.heartbeatTimeoutMillis() * 1_000_000L / 4;
     }
 
-    private boolean switchCompleted() {
-        return state.recentEvents().stream().anyMatch(e -> e.kind().equals("switch-completed") && e.epoch() == 2);
+    private ReplicaConnections.Connection connection(int memberNumber) {
+        return new ReplicaConnections.Connection(
+                serverId(memberNumber), address(memberNumber).host());
     }
 
-    private void decide(Arbiter arbiter) {
-        nowNanos += STEP_NANOS;
-        commit(arbiter, arbiter.decide(GROUP, nowNanos, 0));
+    private String serverId(int memberNumber) {
+        return (kind == PositionKind.MYSQL_GTID ? "3e11fa47-71ca-11e1-9e33-c80aa942956" : "") + memberNumber;
     }
 
-    private void commit(Arbiter arbiter, @Nullable LogEntry entry) {
-        if (entry == null) {
-            return;
+    private String position() {
+        if (kind == PositionKind.MYSQL_GTID) {
+            return serverId(1) + ":1-" + transactions;
         }
-        try {
-            state = codec.entry(codec.entry(entry)).applyTo(state, ++index);
-            codec.state(codec.state(state));
-            codec.line(codec.line(state.recentEvents().get(state.recentEvents().size() - 1)));
-        } catch (IOException e) {
-            throw new UncheckedIOException("the codec cannot read its own output", e);
-        }
-        arbiter.onApplied(state, nowNanos);
-        // No hooks are run: the hook of a started switch is reported as finished immediately.
-        arbiter.onHookFinished(GROUP, index, "");
-        arbiter.onProposalEnded(GROUP);
-        for (String member : List.of("a", "b", "c")) {
-            arbiter.goal(GROUP, member);
-        }
+        return (kind == PositionKind.MARIADB_GTID ? "0-1-" : "3e11fa47:") + transactions;
     }
 
     private static HostPort address(int lastOctet) {
         return new HostPort("192.0.2." + lastOctet, 3306);
-    }
-
-    private void sendHeartbeat(
-            Arbiter arbiter,
-            String member,
-            int memberNumber,
-            ServerState serverState,
-            @Nullable HostPort source,
-            long writableEpoch,
-            long sealedEpoch,
-            long fencedEpoch) {
-        String position = GTID_PREFIX + transactions;
-        long previousSequence = lastSequences.getOrDefault(member, 0L);
-        lastSequences.put(member, ++sequence);
-        arbiter.recordHeartbeat(
-                new Heartbeat(
-                        memberNumber,
-                        sequence,
-                        previousSequence,
-                        new MemberReport(
-                                new MemberReport.Identity(
-                                        GROUP,
-                                        member,
-                                        "local",
-                                        "memory",
-                                        PositionKind.MYSQL_GTID,
-                                        address(memberNumber)),
-                                new ServerStatus(
-                                        serverState,
-                                        "",
-                                        "boot/" + memberNumber,
-                                        "id-" + memberNumber,
-                                        "1",
-                                        writableEpoch > 0),
-                                new ReplicationStatus(source, source != null, true, position, position, 0, 0),
-                                new MemberReport.Epochs(
-                                        1, state.group(GROUP) == null ? 0 : 1, sealedEpoch, fencedEpoch, writableEpoch),
-                                new AckStatus(2, 1, 0),
-                                new MemberReport.DataStatus(true, false, "", false),
-                                100,
-                                PeerLeaseStatus.NONE,
-                                WatchdogStatus.NONE,
-                                null,
-                                List.of(),
-                                Eligibility.UNKNOWN)),
-                nowNanos);
     }
 }

@@ -2,6 +2,7 @@ package org.haarbiter.master.loop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.time.Duration;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
@@ -28,6 +29,7 @@ class WarmupTest {
 
     @Test
     void everyWarmupSwitchCompletes() {
-        assertThat(new Warmup(TIMEOUTS, new StateCodec()).run(4)).isEqualTo(4);
+        assertThat(new Warmup(TIMEOUTS, new StateCodec(), group -> {}).run(12, Duration.ZERO))
+                .isEqualTo(12);
     }
 }
