@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.MemberIdentity;
@@ -121,7 +122,39 @@ public final class AgentNode implements AutoCloseable {
             @Nullable TlsContext tls,
             WatchdogReporter watchdog)
             throws IOException {
-        this(identity, engine, timing, clientEvictionMillis, stateDirectory, masterAddresses, tls, watchdog, null);
+        this(
+                identity,
+                engine,
+                timing,
+                clientEvictionMillis,
+                stateDirectory,
+                masterAddresses,
+                tls,
+                watchdog,
+                null,
+                LinkLoop::new);
+    }
+
+    /** Creates and starts an agent without TLS and watchdog that {@linkplain LinkLoop#share shares} a loop's thread. */
+    public static AgentNode onSharedLoop(
+            MemberIdentity identity,
+            Engine engine,
+            Timing timing,
+            java.nio.file.Path stateDirectory,
+            List<HostPort> masterAddresses,
+            LinkLoop loop)
+            throws IOException {
+        return new AgentNode(
+                identity,
+                engine,
+                timing,
+                0,
+                stateDirectory,
+                masterAddresses,
+                null,
+                WatchdogReporter.none(),
+                null,
+                loop::share);
     }
 
     /** Creates and starts an agent that also starts and stops the holder of its virtual IP addresses, if any. */
@@ -134,7 +167,8 @@ public final class AgentNode implements AutoCloseable {
             List<HostPort> masterAddresses,
             @Nullable TlsContext tls,
             WatchdogReporter watchdog,
-            @Nullable VirtualIpHolder virtualIps)
+            @Nullable VirtualIpHolder virtualIps,
+            Supplier<LinkLoop> newLinkLoop)
             throws IOException {
         this.engine = engine;
         this.connectivityChecker = new ConnectivityChecker(this::checkConnectivity, Ticker.SYSTEM);
@@ -180,7 +214,7 @@ public final class AgentNode implements AutoCloseable {
                 handedOverNanos == Long.MIN_VALUE ? handedOverNanos : now + handedOverNanos,
                 completenessFile.read(),
                 now);
-        this.linkLoop = new LinkLoop();
+        this.linkLoop = newLinkLoop.get();
         LinkSettings linkSettings = LinkSettings.of(timing);
         MasterListener listener = new MasterListener();
         TlsDirectory tlsDirectory = tls == null ? null : tls.directory();

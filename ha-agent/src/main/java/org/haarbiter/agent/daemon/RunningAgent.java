@@ -22,6 +22,7 @@ import org.haarbiter.common.time.Ticker;
 import org.haarbiter.common.tls.CertificateMetrics;
 import org.haarbiter.common.tls.TlsContext;
 import org.haarbiter.common.transport.HostNames;
+import org.haarbiter.common.transport.LinkLoop;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -97,7 +98,8 @@ final class RunningAgent {
                     settings.masters(),
                     tls,
                     watchdog,
-                    virtualIps);
+                    virtualIps,
+                    LinkLoop::new);
         } catch (IOException e) {
             engine.close();
             abortStart();

@@ -18,8 +18,9 @@ import org.jspecify.annotations.Nullable;
 public final class LinkLoop implements AutoCloseable {
     private static final int RESOLVER_THREADS = 8;
 
-    private final EventLoopGroup group =
-            new MultiThreadIoEventLoopGroup(1, new DefaultThreadFactory("agent-loop", true), NioIoHandler.newFactory());
+    private final EventLoopGroup group;
+    private final boolean ownsThread;
+
     /** DNS lookups can hang for many seconds and must not delay the connections to other masters. */
     private final ThreadPoolExecutor resolvers = new ThreadPoolExecutor(
             RESOLVER_THREADS,
@@ -41,8 +42,23 @@ public final class LinkLoop implements AutoCloseable {
      * client.
      */
     public LinkLoop(@Nullable InetAddress localAddress) {
-        this.localAddress = localAddress == null ? null : new InetSocketAddress(localAddress, 0);
+        this(
+                localAddress == null ? null : new InetSocketAddress(localAddress, 0),
+                new MultiThreadIoEventLoopGroup(
+                        1, new DefaultThreadFactory("agent-loop", true), NioIoHandler.newFactory()),
+                true);
+    }
+
+    private LinkLoop(@Nullable InetSocketAddress localAddress, EventLoopGroup group, boolean ownsThread) {
+        this.localAddress = localAddress;
+        this.group = group;
+        this.ownsThread = ownsThread;
         resolvers.allowCoreThreadTimeOut(true);
+    }
+
+    /** Another loop on this one's thread, for a benchmark with hundreds of agents. Closing it leaves the thread running. */
+    public LinkLoop share() {
+        return new LinkLoop(localAddress, group, false);
     }
 
     /** The event loop. A blocking task would stall the links to all masters. */
@@ -74,7 +90,9 @@ public final class LinkLoop implements AutoCloseable {
     @Override
     public void close() {
         resolvers.shutdownNow();
-        group.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+        if (ownsThread) {
+            group.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly();
+        }
     }
 
     private static final class Allocator {

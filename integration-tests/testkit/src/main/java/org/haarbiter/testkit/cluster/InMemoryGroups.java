@@ -1,22 +1,20 @@
 package org.haarbiter.testkit.cluster;
 
+import com.sun.jna.Library;
+import com.sun.jna.Native;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
+import java.util.concurrent.CountDownLatch;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.daemon.AgentNode;
-import org.haarbiter.agent.daemon.WatchdogReporter;
 import org.haarbiter.agent.engine.memory.MemoryEngine;
 import org.haarbiter.agent.engine.memory.MemoryFleet;
 import org.haarbiter.agent.engine.memory.MemoryServer;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.settings.Timing;
+import org.haarbiter.common.transport.LinkLoop;
 
 /**
  * Additional groups for a test cluster, more than this machine could run database servers for. The agents and their
@@ -25,7 +23,13 @@ import org.haarbiter.common.settings.Timing;
  */
 final class InMemoryGroups implements AutoCloseable {
     private static final int MEMBERS = 3;
-    private static final int MIN_THREADS = 16;
+    private static final int PR_FUTEX_HASH = 78;
+    private static final long PR_FUTEX_HASH_SET_SLOTS = 1;
+    private static final long FUTEX_SLOTS = 16_384;
+
+    private interface LibC extends Library {
+        int prctl(int option, long second, long third, long fourth, long fifth);
+    }
 
     /** One in-memory group. */
     record Shard(String name, List<MemoryServer> servers, List<AgentNode> agents) {
@@ -39,9 +43,16 @@ final class InMemoryGroups implements AutoCloseable {
     }
 
     private final List<Shard> shards = new ArrayList<>();
+    private final CountDownLatch closed = new CountDownLatch(1);
+
+    /** One loop per site. With a loop for each of 750 agents, their heartbeats took most of a CPU from the masters. */
+    private final LinkLoop north = new LinkLoop();
+
+    private final LinkLoop south = new LinkLoop();
 
     /** Starts the shards. Does not wait for the masters to adopt them. */
     InMemoryGroups(TestCluster cluster, int count, Timing timing) throws IOException {
+        enlargeFutexTable();
         for (int i = 1; i <= count; i++) {
             String name = "shard-%03d".formatted(i);
             MemoryFleet fleet = new MemoryFleet();
@@ -55,7 +66,7 @@ final class InMemoryGroups implements AutoCloseable {
                 shard.servers().add(server);
                 Path stateDir = cluster.spec().workDir().resolve("shards").resolve(name + "-" + member);
                 shard.agents()
-                        .add(new AgentNode(
+                        .add(AgentNode.onSharedLoop(
                                 new MemberIdentity(
                                         name,
                                         name + "-" + member,
@@ -65,11 +76,9 @@ final class InMemoryGroups implements AutoCloseable {
                                         true),
                                 new MemoryEngine(fleet, server),
                                 timing,
-                                0,
                                 stateDir,
                                 cluster.masters().agentListenerAddresses(),
-                                null,
-                                WatchdogReporter.none()));
+                                member == 1 ? north : south));
             }
         }
     }
@@ -78,40 +87,36 @@ final class InMemoryGroups implements AutoCloseable {
         return List.copyOf(shards);
     }
 
-    /** Simulates the permanent loss of the north site, including its servers and agents. */
-    void loseNorthSite() throws InterruptedException, ExecutionException {
-        runInParallel(shards, shard -> {
-            shard.primary().setPartitioned(true);
-            shard.agents().get(0).close();
-            shard.primary().kill();
-            return shard.name();
-        });
+    /**
+     * Simulates a power loss in the north site. Its agents fall silent at once and reset no connection. Closing them
+     * instead would take seconds, and CPU time from the survivors.
+     */
+    void loseNorthSite() {
+        north.executor().execute(this::awaitClose);
+        shards.forEach(shard -> shard.primary().setPartitioned(true));
     }
 
-    /** Runs the task with one thread per shard, and returns the results in shard order. */
-    static <T> List<T> runInParallel(List<Shard> shards, ShardTask<T> task)
-            throws InterruptedException, ExecutionException {
-        ExecutorService executor = Executors.newFixedThreadPool(Math.max(MIN_THREADS, shards.size()));
+    private void awaitClose() {
         try {
-            List<Callable<T>> calls = new ArrayList<>();
-            shards.forEach(shard -> calls.add(() -> task.run(shard)));
-            List<T> results = new ArrayList<>();
-            for (Future<T> future : executor.invokeAll(calls)) {
-                results.add(future.get());
-            }
-            return results;
-        } finally {
-            executor.shutdownNow();
+            closed.await();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 
-    /** A task that runs against one shard. */
-    interface ShardTask<T> {
-        T run(Shard shard) throws InterruptedException;
+    /**
+     * Since Linux 6.16, a process's futex hash table is sized by the number of CPUs. With the thousands of threads of 750
+     * agents on two CPUs, searching it took a quarter of the machine. Older kernels reject the call, and do not need it.
+     */
+    private static void enlargeFutexTable() {
+        Native.load("c", LibC.class).prctl(PR_FUTEX_HASH, PR_FUTEX_HASH_SET_SLOTS, FUTEX_SLOTS, 0, 0);
     }
 
     @Override
     public void close() {
+        closed.countDown();
         shards.forEach(shard -> shard.agents().forEach(AgentNode::close));
+        north.close();
+        south.close();
     }
 }

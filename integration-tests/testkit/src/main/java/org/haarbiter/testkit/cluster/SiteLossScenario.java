@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.TreeMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 public final class SiteLossScenario {
     private static final Duration TIMEOUT = Duration.ofMinutes(2);
     private static final long POLL_NANOS = 5_000_000;
-    private static final int WRITE_TIMEOUT_MILLIS = 200;
+    private static final long WRITE_INTERVAL_NANOS = 20_000_000;
 
     /**
      * The outcome of the scenario. Times are in ms since the site loss.
@@ -101,6 +102,7 @@ public final class SiteLossScenario {
         Future<List<Double>> writeMillis = startWriters(shards, lossNanos);
         double dnsMillis = Double.NaN;
         while (!writeMillis.isDone() || Double.isNaN(dnsMillis)) {
+            awaitWrites(writeMillis);
             StatusView status = cluster.api().status();
             if (status != null) {
                 status.problems().stream()
@@ -130,20 +132,33 @@ public final class SiteLossScenario {
         return new Outcome(writeMillis.get(), dnsMillis, messages);
     }
 
-    /** Starts one client per shard, which retries the replicas until one accepts a write. */
+    /** Waits at most for a console's refresh interval. More frequent status queries would slow down the failovers. */
+    private static void awaitWrites(Future<List<Double>> writeMillis) {
+        Polling.becomesTrue(Duration.ofSeconds(1), Duration.ofMillis(20), writeMillis::isDone);
+    }
+
+    /** Starts a client that tries the replicas of each shard until one acknowledges a write. */
     private static Future<List<Double>> startWriters(InMemoryGroups shards, long lossNanos) {
-        FutureTask<List<Double>> task = new FutureTask<>(() -> InMemoryGroups.runInParallel(shards.all(), shard -> {
-            while (millisSince(lossNanos) < TIMEOUT.toMillis()) {
-                for (MemoryServer server : shard.replicas()) {
-                    if (server.write("after the loss", WRITE_TIMEOUT_MILLIS)) {
-                        return millisSince(lossNanos);
+        List<InMemoryGroups.Shard> all = shards.all();
+        FutureTask<List<Double>> task = new FutureTask<>(() -> {
+            TreeMap<Integer, Double> millis = new TreeMap<>();
+            while (millis.size() < all.size()) {
+                if (millisSince(lossNanos) > TIMEOUT.toMillis()) {
+                    throw new IllegalStateException((all.size() - millis.size()) + " groups accepted no write within "
+                            + TIMEOUT.toSeconds() + " s of the loss");
+                }
+                LockSupport.parkNanos(WRITE_INTERVAL_NANOS);
+                for (int i = 0; i < all.size(); i++) {
+                    for (MemoryServer server : all.get(i).replicas()) {
+                        // An attached in-memory replica acknowledges within the call.
+                        if (!millis.containsKey(i) && server.write("after the loss", 0)) {
+                            millis.put(i, millisSince(lossNanos));
+                        }
                     }
                 }
-                LockSupport.parkNanos(pollNanos(shards));
             }
-            throw new IllegalStateException(
-                    shard.name() + " accepted no write within " + TIMEOUT.toSeconds() + " s of the loss");
-        }));
+            return List.copyOf(millis.values());
+        });
         Thread thread = new Thread(task, "clients");
         thread.setDaemon(true);
         thread.start();
@@ -175,10 +190,7 @@ public final class SiteLossScenario {
         return (System.nanoTime() - nanos) / 1e6;
     }
 
-    /**
-     * Scales the poll interval with the number of shards: hundreds of clients polling every 5 ms would starve the
-     * masters and agents of CPU.
-     */
+    /** Scales the interval between status queries with their cost. */
     private static long pollNanos(InMemoryGroups shards) {
         return Math.max(POLL_NANOS, shards.all().size() * 400_000L);
     }
