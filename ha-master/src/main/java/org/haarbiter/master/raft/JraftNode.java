@@ -106,6 +106,11 @@ public final class JraftNode implements ReplicatedLog {
     private volatile @Nullable NodeImpl node;
     private volatile boolean logOpen;
     private volatile @Nullable HostPort leader;
+    private volatile @Nullable HostPort lastFollowed;
+
+    /** A recent copy of {@link #members}, which takes the node's lock. */
+    private volatile List<HostPort> voters;
+
     private volatile long leadingTerm = -1;
 
     /**
@@ -126,6 +131,7 @@ public final class JraftNode implements ReplicatedLog {
     public JraftNode(RaftSettings settings, LogListener listener) {
         this.settings = settings;
         this.listener = listener;
+        this.voters = settings.initialMembers();
         this.transport = new PeerTransport(settings, generations);
         this.emptyLogGuard = new EmptyLogGuard(settings.initialMembers().stream()
                 .filter(member -> !member.equals(settings.self()))
@@ -230,7 +236,7 @@ public final class JraftNode implements ReplicatedLog {
         NodeManager.getInstance().addAddress(self.getEndpoint());
         NodeImpl raftNode = new NodeImpl(settings.groupId(), self);
         node = raftNode;
-        if (!raftNode.init(options(dataDir))) {
+        if (!SleepingTimerFactory.initNode(() -> raftNode.init(options(dataDir)), () -> nanosUntilElection(raftNode))) {
             String diskError = dataDir.checkDisk();
             throw new RaftStartException(
                     diskError != null
@@ -245,6 +251,23 @@ public final class JraftNode implements ReplicatedLog {
     }
 
     /**
+     * The time until this node starts an election unless it hears from the leader. The followers take turns in the order
+     * of their addresses, because a split vote costs another election timeout. Their last messages from the leader may
+     * be a heartbeat interval apart. So the first waits one interval more than the timeout, after which the others grant
+     * its pre-vote, and the turns are two intervals apart.
+     */
+    private long nanosUntilElection(NodeImpl raftNode) {
+        long turn = voters.stream()
+                .filter(voter -> !voter.equals(lastFollowed) && voter.compareTo(settings.self()) < 0)
+                .count();
+        long delayMillis = (1 + 2 * turn) * settings.electionTimeoutMillis() / HEARTBEATS_PER_TIMEOUT;
+        return transport
+                .server()
+                .leaderContact()
+                .nanosUntilSilentFor(raftNode.getOptions().getElectionTimeoutMs() + delayMillis, System.nanoTime());
+    }
+
+    /**
      * Adapts the election timeout to the load. On an overloaded host the leader's messages arrive late, so the timeout
      * must be longer.
      */
@@ -253,6 +276,7 @@ public final class JraftNode implements ReplicatedLog {
         if (raftNode == null || closed.get() || !leaderKnown.get()) {
             return;
         }
+        voters = members();
         int baseMillis = settings.electionTimeoutMillis();
         int timeoutMillis = transport.server().leaderContact().timeoutMillis(baseMillis, System.nanoTime());
         if (timeoutMillis != raftNode.getOptions().getElectionTimeoutMs()) {
@@ -729,6 +753,7 @@ public final class JraftNode implements ReplicatedLog {
         public void onStartFollowing(LeaderChangeContext context) {
             HostPort newLeader = PeerTransport.toHostPort(context.getLeaderId().getEndpoint());
             leader = newLeader;
+            lastFollowed = newLeader;
             restoreElectionTimeout();
             Transfer pending = transfer.get();
             if (pending != null) {

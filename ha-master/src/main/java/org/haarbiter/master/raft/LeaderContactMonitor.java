@@ -27,6 +27,11 @@ final class LeaderContactMonitor {
         lastSeenNanos = nowNanos;
     }
 
+    /** The time until the leader will have been silent for this long, in ns; zero or less if it has, or there has been none. */
+    synchronized long nanosUntilSilentFor(long silenceMillis, long nowNanos) {
+        return term < 0 ? 0 : lastSeenNanos + silenceMillis * 1_000_000 - nowNanos;
+    }
+
     /**
      * Returns the election timeout, in ms: how long this node waits for a message from the leader before it starts an
      * election.
