@@ -128,6 +128,7 @@ final class DnsManager implements AutoCloseable {
 
     void onLeadershipChanged(boolean leading, ClusterState state) {
         if (leading) {
+            takeOverPublishedRecords(state);
             publishChangedRecords(ClusterState.empty(), state);
         } else if (publisher != null) {
             publisher.removeAll();
@@ -143,6 +144,14 @@ final class DnsManager implements AutoCloseable {
             // Repeat for followers that had not yet stored the entry when its commit was announced.
             dnsChanged = false;
             propagateCommitIndex();
+        }
+    }
+
+    private void takeOverPublishedRecords(ClusterState state) {
+        for (Group group : state.groups().values()) {
+            if (publisher != null && recordPlanner != null && group.dns().publishedEpoch() >= group.dnsEpoch()) {
+                publisher.takeOver(recordPlanner.plan(group).records());
+            }
         }
     }
 

@@ -216,6 +216,22 @@ public final class DnsPublisher implements AutoCloseable {
     }
 
     /**
+     * As {@link #publish}, for records that an earlier leader has published. They are read back first, and updated only if
+     * a server does not serve them. Rewriting the whole zone would delay the failovers that often follow an election.
+     */
+    public void takeOver(DesiredRecords desired) {
+        synchronized (tasks) {
+            if (tasks.containsKey(desired.group())) {
+                publish(desired);
+                return;
+            }
+            Task task = new Task(desired);
+            tasks.put(desired.group(), task);
+            enqueue(task, Step.READ);
+        }
+    }
+
+    /**
      * Republishes a group's records regardless of their last status, and reads them back.
      *
      * @param group empty for all
@@ -535,6 +551,11 @@ public final class DnsPublisher implements AutoCloseable {
         boolean changed;
         synchronized (tasks) {
             if (tasks.get(task.group) != task) {
+                return;
+            }
+            if (step == Step.READ && !task.published && !status.served()) {
+                // The records were taken over, or a repair was requested during the read-back.
+                enqueue(task, Step.UPDATE);
                 return;
             }
             changed = !status.equals(task.status);

@@ -56,6 +56,20 @@ class DnsPublisherTest {
     }
 
     @Test
+    void takeOverUpdatesOnlyRecordsThatDiffer() {
+        dns.publish(List.of(desired(1, "10.0.0.1")), TIMEOUT);
+        dns.setBehavior(Behavior.REJECT_UPDATES);
+        publisher.takeOver(desired(1, "10.0.0.1"));
+        await("served without an update", () -> isServed(1));
+
+        publisher.removeAll();
+        dns.setBehavior(Behavior.NORMAL);
+        publisher.takeOver(desired(1, "10.0.0.2"));
+        await("updated", () -> isServed(1));
+        assertThat(dns.addresses("rw.orders")).containsExactly("10.0.0.2");
+    }
+
+    @Test
     void removedGroupHasNoWarnings() {
         publisher.publish(desired(1, "10.0.0.1"));
         await("served", () -> isServed(1));
