@@ -598,9 +598,11 @@ public final class Arbiter {
                 inPriorityOrder,
                 // Only needed when site settings may move groups.
                 state.sites().isEmpty() ? 0 : switchLimiter.otherSwitches(name, nowNanos),
+                switchLimiter.inProgress(),
                 switchLimiter.queuedCount(),
                 group == null ? null : switchLimiter.queuedReason(group, nowNanos),
                 group == null ? null : liveness.suspectedPartition(group, nowNanos),
+                group != null && liveness.isConfirmedLostWithLeader(group, nowNanos),
                 other -> snapshot(other, nowNanos, timestampMillis),
                 tracker.timestamps(nowNanos),
                 liveness.leadership(),

@@ -85,6 +85,9 @@ final class GroupTracker {
     /** The epoch that this master has proposed to replace; any later one confirms the log. */
     private long outdatedEpoch = Long.MAX_VALUE;
 
+    private long lastHeardNanos = Long.MIN_VALUE / 2;
+    private long heardSinceNanos;
+
     private long nextEvaluationNanos = Long.MAX_VALUE;
     private long epoch = -1;
     private @Nullable Phase phase;
@@ -256,6 +259,8 @@ final class GroupTracker {
         Group group = adopted;
         String member = latest.report().member();
         reports.put(member, latest);
+        heardSinceNanos = heardSinceNanos(latest.arrivedNanos());
+        lastHeardNanos = latest.arrivedNanos();
         observedPrimary = group == null ? observedPrimary.after(latest, reports.values()) : ObservedPrimary.NONE;
         if (group != null && member.equals(group.primary())) {
             writeAvailability.onPrimaryReport(latest);
@@ -323,6 +328,11 @@ final class GroupTracker {
     @Nullable
     ReceivedReport reportOf(String member) {
         return reports.get(member);
+    }
+
+    /** Since when heartbeats of the group have arrived without a gap of half the heartbeat timeout; now during such a gap. */
+    long heardSinceNanos(long nowNanos) {
+        return nowNanos - lastHeardNanos > heartbeatTimeoutNanos / 2 ? nowNanos : heardSinceNanos;
     }
 
     PositionHistory history() {

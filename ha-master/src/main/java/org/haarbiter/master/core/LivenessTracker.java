@@ -1,6 +1,7 @@
 package org.haarbiter.master.core;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -26,6 +27,9 @@ public final class LivenessTracker {
      * transfers.
      */
     private static final int TRANSFER_WAIT_TIMEOUTS = 4;
+
+    /** The longest silence before its election, in heartbeat timeouts, that a new leader counts against a primary. */
+    private static final int MAX_INHERITED_TIMEOUTS = 2;
 
     private static final long MAX_WAIT_NANOS = Timeouts.nanos(3_600_000);
 
@@ -91,8 +95,37 @@ public final class LivenessTracker {
         lastCheckNanos = nowNanos;
     }
 
-    private boolean isUnreachable(String group, String member, long nowNanos) {
-        return nanosSinceHeartbeat(group, member, nowNanos) >= heartbeatTimeoutNanos;
+    private boolean isUnreachable(Group group, String member, long nowNanos) {
+        return nanosSinceHeartbeat(group.name(), member, nowNanos) >= heartbeatTimeoutNanos
+                || (member.equals(group.primary()) && isLostWithLeader(group, nowNanos));
+    }
+
+    /** True during the first heartbeat timeout of this master's leadership. */
+    public boolean isNewLeader(long nowNanos) {
+        return leader && nowNanos - leadership.leaderSinceNanos() < heartbeatTimeoutNanos;
+    }
+
+    /**
+     * True if the primary fell silent shortly before this master's election, and has been silent for the heartbeat timeout
+     * while this master received the group's other heartbeats. After a longer silence, or a gap in all heartbeats, the
+     * election may mean that a partition has just healed, and the primary's agent needs time to reconnect.
+     */
+    private boolean isLostWithLeader(Group group, long nowNanos) {
+        GroupTracker tracker = isNewLeader(nowNanos) ? trackers.get(group.name()) : null;
+        ReceivedReport lastReport = tracker == null ? null : tracker.reportOf(group.primary());
+        if (tracker == null || lastReport == null) {
+            return false;
+        }
+        long sinceNanos = Math.max(listeningSinceNanos(), tracker.heardSinceNanos(nowNanos));
+        return leadership.leaderSinceNanos() - lastReport.arrivedNanos()
+                        <= MAX_INHERITED_TIMEOUTS * heartbeatTimeoutNanos
+                && GroupSnapshot.nanosSinceHeartbeat(lastReport, sinceNanos, nowNanos) >= heartbeatTimeoutNanos;
+    }
+
+    /** See {@link GroupSnapshot#primaryLostWithLeader}. */
+    boolean isConfirmedLostWithLeader(Group group, long nowNanos) {
+        return isLostWithLeader(group, nowNanos)
+                && massFailure.isConfirmed(new MemberName(group.name(), group.primary()));
     }
 
     private long nanosSinceHeartbeat(String group, String member, long nowNanos) {
@@ -121,7 +154,7 @@ public final class LivenessTracker {
                 continue;
             }
             for (String member : group.members().keySet()) {
-                if (!isUnreachable(group.name(), member, nowNanos)) {
+                if (!isUnreachable(group, member, nowNanos)) {
                     reachableCount++;
                     continue;
                 }
@@ -146,7 +179,7 @@ public final class LivenessTracker {
     long scanIfNeeded(@Nullable Group group, long nowNanos) {
         if (leader
                 && group != null
-                && isUnreachable(group.name(), group.primary(), nowNanos)
+                && isUnreachable(group, group.primary(), nowNanos)
                 && !massFailure.unreachable().contains(new MemberName(group.name(), group.primary()))) {
             long nextScanNanos =
                     lastScanNanos + SCAN_GAP_NANOS_PER_GROUP * (state.groups().size() - 1);
@@ -192,7 +225,7 @@ public final class LivenessTracker {
      * none.
      */
     public SortedSet<MemberName> membersToQuery(long nowNanos) {
-        return leader ? massFailure.membersToQuery(nowNanos) : Collections.emptySortedSet();
+        return leader ? massFailure.membersToQuery(isNewLeader(nowNanos), nowNanos) : Collections.emptySortedSet();
     }
 
     /** This master's liveness report on members that the leader cannot reach. */
@@ -220,11 +253,26 @@ public final class LivenessTracker {
      * Records another master's liveness report.
      *
      * @param requestedNanos when the report was requested, on this master's clock
+     * @return the groups whose primary this report confirms as unreachable for the first time; evaluate them now
      */
-    public void recordPeerReport(String master, PeerLivenessReport livenessReport, long requestedNanos, long nowNanos) {
-        if (leader && requestedNanos >= leadership.leaderSinceNanos()) {
-            massFailure.recordPeerReport(master, livenessReport, requestedNanos, nowNanos);
+    public List<String> recordPeerReport(
+            String master, PeerLivenessReport livenessReport, long requestedNanos, long nowNanos) {
+        if (!leader || requestedNanos < leadership.leaderSinceNanos()) {
+            return List.of();
         }
+        List<MemberName> unconfirmed = livenessReport.queried().stream()
+                .filter(name -> isPrimary(name) && !massFailure.isConfirmed(name))
+                .toList();
+        massFailure.recordPeerReport(master, livenessReport, requestedNanos, nowNanos);
+        return unconfirmed.stream()
+                .filter(massFailure::isConfirmed)
+                .map(MemberName::group)
+                .toList();
+    }
+
+    private boolean isPrimary(MemberName name) {
+        Group group = state.group(name.group());
+        return group != null && group.primary().equals(name.member());
     }
 
     /**

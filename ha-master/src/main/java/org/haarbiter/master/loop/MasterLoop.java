@@ -62,6 +62,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     /** Under sustained load, leases are still renewed after this many events. */
     private static final int MAX_EVENTS_PER_BATCH = 2_000;
 
+    /** A primary that was lost with the previous leader is replaced as soon as another master confirms the loss. */
+    private static final int NEW_LEADER_QUERIES_PER_TICK = 5;
+
     /** Sends a response to the agent that sent a heartbeat; must not block. */
     @FunctionalInterface
     public interface ReplyPath {
@@ -141,6 +144,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private @Nullable ReplicatedLog log;
     private @Nullable PeerMasters peerMasters;
     private long nextTickNanos;
+    private long nextQueryNanos;
 
     /**
      * Set when applied entries may have freed a slot for a queued switch. All groups are then evaluated once per batch,
@@ -177,6 +181,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         this.observer = observer;
         this.reads = new ReadQueue(ticker, observer::onReadsServed);
         this.nextTickNanos = ticker.nanos();
+        this.nextQueryNanos = nextTickNanos;
         this.thread = new Thread(this::run, "master-loop");
     }
 
@@ -403,24 +408,25 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 }
                 confirmLeadership();
                 long now = ticker.nanos();
-                new TreeMap<>(nextEvaluations).forEach((group, nanos) -> {
-                    if (now >= nanos) {
-                        decide(group);
-                    }
-                });
+                decideDue(now);
                 if (now >= nextTickNanos) {
                     nextTickNanos = now + TimeUnit.MILLISECONDS.toNanos(intervals.tickMillis());
                     responder.tick();
                     sendResponses();
                     decideAll();
                     decideFleetChanges();
-                    queryPeers(now);
                     observer.onTick(arbiter, now);
                     arbiter.takeErrors()
                             .forEach((group, e) -> LOG.error(
                                     "cannot evaluate group {} from its members' reports; it will be retried",
                                     group,
                                     e));
+                }
+                if (now >= nextQueryNanos) {
+                    nextQueryNanos = arbiter.liveness().isNewLeader(now)
+                            ? now + TimeUnit.MILLISECONDS.toNanos(intervals.tickMillis()) / NEW_LEADER_QUERIES_PER_TICK
+                            : nextTickNanos;
+                    queryPeers(now);
                 }
                 reads.runSlice(inbox::isEmpty);
             } catch (InterruptedException e) {
@@ -437,7 +443,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     private void awaitWork() throws InterruptedException {
-        long next = Math.min(nextTickNanos, reads.nextNanos(nextTickNanos));
+        long next = Math.min(Math.min(nextTickNanos, nextQueryNanos), reads.nextNanos(nextTickNanos));
         for (long nanos : nextEvaluations.values()) {
             next = Math.min(next, nanos);
         }
@@ -471,6 +477,16 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         if (entry != null) {
             submit(entry);
         }
+    }
+
+    private void decideDue(long now) {
+        List<String> due = new ArrayList<>();
+        nextEvaluations.forEach((group, nanos) -> {
+            if (now >= nanos) {
+                due.add(group);
+            }
+        });
+        due.forEach(this::decide);
     }
 
     private void decideAll() {
@@ -516,7 +532,9 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                     .whenComplete((livenessReport, failure) -> enqueue(() -> {
                         pendingQueries.remove(master);
                         if (failure == null) {
-                            arbiter.liveness().recordPeerReport(master, livenessReport, now, ticker.nanos());
+                            arbiter.liveness()
+                                    .recordPeerReport(master, livenessReport, now, ticker.nanos())
+                                    .forEach(this::decide);
                         }
                     }));
         }

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.haarbiter.master.core.Arbiter;
+import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.rules.Explanation;
@@ -63,6 +64,21 @@ class MassFailureTest extends TenGroupFixture {
         assertThat(advance(STEP_MILLIS))
                 .hasSize(MASS_FAILURE.maxConcurrentPerSite())
                 .doesNotContain("g1");
+    }
+
+    @Test
+    void newLeaderCountsEarlierSilenceOnlyIfAnotherSiteConfirmsIt() {
+        arbiter.onLeaderStopped();
+        reachable = name -> !name.equals(primary(0));
+        advance(TIMEOUT_MILLIS);
+        arbiter.onLeaderStarted(2, nanos());
+        reportFromPeer("m2", Set.of(), 29);
+        assertThat(advance(STEP_MILLIS)).as("m2 is in the leader's site").isEmpty();
+        reportFromPeer("m3", Set.of(), 29);
+        assertThat(explain(0)).contains("no heartbeat from a for 1100 ms");
+        advance(STEP_MILLIS);
+        reportFromPeer("m2", Set.of(primary(0)), 30);
+        assertThat(explain(0)).contains("a is reachable");
     }
 
     @Test
@@ -218,6 +234,16 @@ class MassFailureTest extends TenGroupFixture {
         assertThat(state.groups().values())
                 .allMatch(group -> group.epoch() == 2 && !group.primary().equals("a"));
         assertThat(arbiter.queuedSwitches()).isZero();
+    }
+
+    @Test
+    void completionWaitsLongerWhileOtherGroupsFailOver() {
+        agent(primary(0)).killServer();
+        agent(primary(9)).killServer();
+        advance(3 * STEP_MILLIS);
+        GroupSnapshot snapshot = arbiter.snapshot("g0", nanos(), nowMillis);
+        assertThat(snapshot.firstWritesDeadlineNanos() - snapshot.writableSinceNanos())
+                .isEqualTo(104_000_000);
     }
 
     @Test

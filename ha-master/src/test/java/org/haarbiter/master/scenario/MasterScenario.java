@@ -46,6 +46,7 @@ import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
+import org.haarbiter.master.core.observed.PeerLivenessReport;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
@@ -82,7 +83,7 @@ final class MasterScenario {
     private static final String GROUP = "shop";
     private static final long WALL_CLOCK_START_MILLIS = 1_000_000_000_000L;
     private static final String VERBS =
-            "config, leader, step-down, partition, steady, heartbeat, send, deliver, converge, wait, stall,"
+            "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
@@ -147,6 +148,7 @@ final class MasterScenario {
                         .computeIfAbsent(masterName(line), m -> new TreeSet<>())
                         .add(line.argument(1, "member"));
             }
+            case "peer-report" -> reportLiveness(line);
             case "steady" -> adoptSteadyGroup(line);
             case "heartbeat" -> sendHeartbeat(configureAgent(line));
             case "send" -> {
@@ -407,6 +409,18 @@ final class MasterScenario {
         line.requireAtMost(0);
         requireLeader(line);
         depose();
+    }
+
+    /** Until its first liveness report, a leader acts as a single master. */
+    private void reportLiveness(ScenarioLine line) {
+        line.requireAtMost(1);
+        String name = masterName(line);
+        Arbiter currentLeader = requireLeader(line);
+        currentLeader.setMasters(new QuorumTopology("leader", new TreeMap<>(Map.of(name, ""))));
+        PeerLivenessReport report = Objects.requireNonNull(masters.get(name))
+                .liveness()
+                .livenessReport(currentLeader.liveness().membersToQuery(nanos()), nanos());
+        print("newly confirmed: " + currentLeader.liveness().recordPeerReport(name, report, nanos(), nanos()));
     }
 
     private void depose() {

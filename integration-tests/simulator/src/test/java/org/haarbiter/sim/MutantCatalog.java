@@ -281,8 +281,8 @@ final class MutantCatalog {
             mutant(
                     "a mass failure is accepted without confirmation from another site",
                     master("observed/MassFailureDetector"),
-                    "        confirming.retainAll(masters.inOtherSites());\n        return confirming.isEmpty()\n",
-                    "        confirming.retainAll(masters.inOtherSites());\n        return unreachablePrimaries < 0\n",
+                    "inOtherSites.isEmpty() || isConfirmed(primary)",
+                    "inOtherSites.isEmpty() || unreachablePrimaries >= 0",
                     12_000),
             mutant(
                     "writes are enabled without a final lease check",

@@ -41,9 +41,12 @@ import org.jspecify.annotations.Nullable;
  * @param observedPrimary the primary while the group is not adopted
  * @param inPriorityOrder whether groups are being evaluated in priority order, so that this group may take a free slot
  * @param otherSwitches the number of other groups in a switchover or failover
+ * @param failovers the number of groups in a failover, including this one
  * @param queuedSwitches the number of groups waiting for a slot
  * @param queuedReason the reason why a switch must wait for other groups' switches; null if it need not
  * @param suspectedPartition the reason why failover from the unreachable primary must wait; null if it may proceed
+ * @param primaryLostWithLeader whether the primary's silence before this leader's election counts, because it began with
+ *     the loss of the previous leader and another master confirms it. Leases always count from the election
  * @param snapshotOf the snapshot of another group at the same time, built on demand
  * @param timestamps the times of the group's events, as observed by this master
  * @param leadership since when this master has been the leader and has been receiving heartbeats
@@ -64,9 +67,11 @@ public record GroupSnapshot(
         ObservedPrimary observedPrimary,
         boolean inPriorityOrder,
         int otherSwitches,
+        int failovers,
         int queuedSwitches,
         @Nullable String queuedReason,
         @Nullable String suspectedPartition,
+        boolean primaryLostWithLeader,
         Function<String, GroupSnapshot> snapshotOf,
         GroupTimestamps timestamps,
         Leadership leadership,
@@ -85,6 +90,11 @@ public record GroupSnapshot(
      * writable.
      */
     private static final long FIRST_WRITES_ASYNC_NANOS = Timeouts.nanos(30);
+
+    /** Time allowed for each other failover in progress. The entries that follow a promotion would take CPU time from it. */
+    private static final long OTHER_FAILOVER_NANOS = Timeouts.nanos(4);
+
+    private static final long MAX_OTHER_FAILOVERS_NANOS = Timeouts.nanos(1_000);
 
     /**
      * Time allowed for replicas to attach to the new primary after a switch, and for their agents to detect that. It
@@ -205,10 +215,10 @@ public record GroupSnapshot(
     }
 
     public long nanosSinceHeartbeat(String member) {
-        return nanosSinceHeartbeat(
-                reports.get(member),
-                Math.max(leadership.leaderSinceNanos(), leadership.listeningSinceNanos()),
-                nowNanos);
+        long sinceNanos = primaryLostWithLeader && member.equals(adopted().primary())
+                ? leadership.listeningSinceNanos()
+                : Math.max(leadership.leaderSinceNanos(), leadership.listeningSinceNanos());
+        return nanosSinceHeartbeat(reports.get(member), sinceNanos, nowNanos);
     }
 
     /** The time since a member's last heartbeat, counting only the time this master was listening. */
@@ -521,14 +531,17 @@ public record GroupSnapshot(
     }
 
     /**
-     * The time until which clients of a newly writable primary may still be waiting for their first writes.
+     * The time until which clients of a newly writable primary may still be waiting for their first writes, or
+     * those of other groups that are failing over.
      * {@link Long#MIN_VALUE} if the group was only adopted, or if other groups are queued behind this switch.
      */
     public long firstWritesDeadlineNanos() {
         boolean asynchronous = adopted().positionKind().maxRequiredAcks() == 0;
         return queuedSwitches > 0 || adopted().isAtFirstEpoch()
                 ? Long.MIN_VALUE
-                : writableSinceNanos() + (asynchronous ? FIRST_WRITES_ASYNC_NANOS : FIRST_WRITES_NANOS);
+                : writableSinceNanos()
+                        + (asynchronous ? FIRST_WRITES_ASYNC_NANOS : FIRST_WRITES_NANOS)
+                        + Math.min(MAX_OTHER_FAILOVERS_NANOS, Math.max(0, failovers - 1) * OTHER_FAILOVER_NANOS);
     }
 
     /**

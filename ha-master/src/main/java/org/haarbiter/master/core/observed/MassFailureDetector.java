@@ -19,6 +19,7 @@ public final class MassFailureDetector {
 
     private final Timeouts timeouts;
     private QuorumTopology masters;
+    private SortedSet<String> inOtherSites;
     private final TreeMap<String, PeerResponse> responses = new TreeMap<>();
     private SortedSet<MemberName> unreachable = Collections.emptySortedSet();
     private int reachableCount;
@@ -34,6 +35,7 @@ public final class MassFailureDetector {
     public MassFailureDetector(Timeouts timeouts, QuorumTopology masters) {
         this.timeouts = timeouts;
         this.masters = masters;
+        this.inOtherSites = masters.inOtherSites();
     }
 
     /** Discards the liveness reports of an earlier term or an earlier mass failure. */
@@ -65,10 +67,12 @@ public final class MassFailureDetector {
 
     /**
      * The members to query every other master about now; empty if there is no need. Queries are rate-limited unless a
-     * mass failure is suspected.
+     * mass failure is suspected or they are urgent.
      */
-    public SortedSet<MemberName> membersToQuery(long nowNanos) {
-        boolean due = suspectedSinceNanos != Long.MAX_VALUE || nowNanos - requestedNanos >= heartbeatTimeoutNanos() / 2;
+    public SortedSet<MemberName> membersToQuery(boolean urgent, long nowNanos) {
+        boolean due = urgent
+                || suspectedSinceNanos != Long.MAX_VALUE
+                || nowNanos - requestedNanos >= heartbeatTimeoutNanos() / 2;
         if (masters.others().isEmpty() || unreachable.isEmpty() || !due) {
             return Collections.emptySortedSet();
         }
@@ -83,10 +87,23 @@ public final class MassFailureDetector {
         }
     }
 
+    /** True if a master in another site has reported the member as unreachable, and no master reaches it. */
+    public boolean isConfirmed(MemberName member) {
+        boolean confirmed = false;
+        for (Map.Entry<String, PeerResponse> entry : responses.entrySet()) {
+            PeerLivenessReport report = entry.getValue().livenessReport();
+            if (report.reachable().contains(member)) {
+                return false;
+            }
+            confirmed |= report.queried().contains(member) && inOtherSites.contains(entry.getKey());
+        }
+        return confirmed;
+    }
+
     /** The reason why failover from an unreachable primary must wait; null if it may proceed. */
     @Nullable
     public String blockReason(MemberName primary, long nowNanos) {
-        if (suspectedSinceNanos == Long.MAX_VALUE || masters.others().isEmpty()) {
+        if (suspectedSinceNanos == Long.MAX_VALUE || inOtherSites.isEmpty() || isConfirmed(primary)) {
             return null;
         }
         TreeSet<String> contradicting = new TreeSet<>();
@@ -108,11 +125,8 @@ public final class MassFailureDetector {
         if (!contradicting.isEmpty()) {
             return summary + ": " + String.join(", ", contradicting) + " can still reach " + primary.member();
         }
-        confirming.retainAll(masters.inOtherSites());
-        return confirming.isEmpty()
-                ? summary + ": none of " + String.join(", ", masters.inOtherSites()) + " has confirmed yet that "
-                        + primary.member() + " is unreachable"
-                : null;
+        return summary + ": none of " + String.join(", ", inOtherSites) + " has confirmed yet that " + primary.member()
+                + " is unreachable";
     }
 
     /** Describes the suspected mass failure for operators; null if there is none. */
@@ -153,5 +167,6 @@ public final class MassFailureDetector {
     /** Replaces the masters after one has joined or left. */
     public void setMasters(QuorumTopology newMasters) {
         masters = newMasters;
+        inOtherSites = newMasters.inOtherSites();
     }
 }

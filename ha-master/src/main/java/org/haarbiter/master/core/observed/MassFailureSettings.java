@@ -19,6 +19,6 @@ public record MassFailureSettings(
 
     /** The default limits for this heartbeat timeout. */
     public static MassFailureSettings defaults(int heartbeatTimeoutMillis) {
-        return new MassFailureSettings(3, 10, 10 * heartbeatTimeoutMillis, 128, 64);
+        return new MassFailureSettings(3, 10, 10 * heartbeatTimeoutMillis, 512, 256);
     }
 }

@@ -93,6 +93,13 @@ public final class SwitchLimiter {
         if (!inPriorityOrder && !queued.isEmpty()) {
             return queued.size() + " groups are queued";
         }
+        if (slots.size()
+                < Math.min(
+                        timeouts.massFailure().maxConcurrent(),
+                        timeouts.massFailure().maxConcurrentPerSite())) {
+            // Every evaluation gets here, so spare it a scan of hundreds of slots.
+            return null;
+        }
         String site = group.primaryMember().site();
         long expiryNanos = slotExpiryNanos();
         int total = 0;
