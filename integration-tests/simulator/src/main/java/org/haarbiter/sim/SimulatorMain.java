@@ -95,6 +95,10 @@ public final class SimulatorMain {
                         }
                     },
                     "simulate-" + i);
+            threads[i].setUncaughtExceptionHandler((thread, error) -> {
+                failures.incrementAndGet();
+                error.printStackTrace(out);
+            });
             threads[i].start();
         }
         for (Thread thread : threads) {
