@@ -75,6 +75,7 @@ final class HeartbeatTracker {
     boolean isAcceptable(HeartbeatResponse response, @Nullable Goal currentGoal) {
         Goal goal = response.goal();
         return response.session() == session
+                && !response.isAdvisory()
                 && response.sequence() >= processSequence
                 && (goal.supersedes(term, currentGoal == null ? Long.MAX_VALUE : currentGoal.epoch())
                         || isFromRestoredMasters(response))

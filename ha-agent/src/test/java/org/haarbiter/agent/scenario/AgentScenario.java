@@ -325,7 +325,8 @@ final class AgentScenario {
                 case "peer-lease" -> peerLease = line.yesOrNo(parts[1], parts[0]);
                 case "restart" -> restart = line.yesOrNo(parts[1], parts[0]);
                 case "released" -> released = line.yesOrNo(parts[1], parts[0]);
-                case "to" -> toSequence = line.number(parts[1], "a heartbeat");
+                case "to" ->
+                    toSequence = parts[1].equals("advisory") ? Long.MAX_VALUE : line.number(parts[1], "a heartbeat");
                 case "session" -> toSession = line.number(parts[1], "a session");
                 default ->
                     throw line.error(

@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * @param requiredAcks the number of acks that each commit on a primary waits for; 0 for none
  * @param sendsAcks true if a replica acknowledges what it receives
  * @param primaryPosition the primary's last reported position; null if unknown. A replica that lost acknowledged
- *     transactions in a restart is complete again once it covers this position
+ *     transactions in a restart is complete again once it covers this position. A {@link TargetRole#FENCED} MySQL
+ *     member whose server is down gets it once the primary is writable, to truncate its binary log
  * @param peers the agents to keep links to. For a primary, the members that may extend its lease when no master does.
  *     For a replica, the primary if its host is to be probed
  * @param reason an explanation for the operator

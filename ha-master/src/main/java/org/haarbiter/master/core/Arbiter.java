@@ -563,6 +563,14 @@ public final class Arbiter {
                 : errorIsolation.runIsolated(group, () -> tracker.goal(state, member, term()));
     }
 
+    /** The goal of a {@linkplain org.haarbiter.common.model.HeartbeatResponse#advisory response} that is not enforced; null for none. */
+    public @Nullable Goal advisoryGoal(String group, String member) {
+        GroupTracker tracker = trackers.get(group);
+        return tracker == null || !isLeader() || state.isOwnedElsewhere(group)
+                ? null
+                : errorIsolation.runIsolated(group, () -> tracker.advisoryGoal(member, term()));
+    }
+
     /** As {@link #goal}, for a member whose group has been quiet since the member got its last goal. */
     @Nullable
     Goal refreshGoal(String group, String member, Goal lastGoal) {

@@ -624,6 +624,13 @@ final class GroupTracker {
                 : TransitionRules.adjust(goal, state, lastReport.report(), reports, preview);
     }
 
+    /** See {@link GoalPlanner#advisoryGoal}. */
+    @Nullable
+    Goal advisoryGoal(String member, long term) {
+        Group group = adopted;
+        return group == null || isLogUnconfirmed() ? null : GoalPlanner.advisoryGoal(group, member, reports(), term);
+    }
+
     /** See {@link GoalPlanner#refresh}. */
     @Nullable
     Goal refreshGoal(Goal lastGoal) {

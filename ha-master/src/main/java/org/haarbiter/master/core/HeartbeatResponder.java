@@ -163,11 +163,18 @@ public final class HeartbeatResponder<P> {
      */
     public @Nullable Problem recordHeartbeat(Heartbeat heartbeat, long arrivedNanos, P path) {
         Problem rejection = arbiter.recordHeartbeat(heartbeat, arrivedNanos);
-        if (rejection != null || !heartbeat.report().serverReached() || !arbiter.accepts(heartbeat)) {
+        MemberReport report = heartbeat.report();
+        if (rejection == null && !report.serverReached()) {
             // An agent that is not connected to its server could not enforce a goal.
+            Goal goal = arbiter.advisoryGoal(report.group(), report.member());
+            if (goal != null) {
+                responses.add(new Reply<>(path, HeartbeatResponse.advisory(heartbeat.session(), goal)));
+            }
+            return null;
+        }
+        if (rejection != null || !arbiter.accepts(heartbeat)) {
             return rejection;
         }
-        MemberReport report = heartbeat.report();
         AgentState<P> agent = agents.computeIfAbsent(report.group(), g -> new PerAgent<>(this::clearPending))
                 .touch(report.member(), report.agentName(), () -> new AgentState<>(report));
         PendingHeartbeat<P> pending =

@@ -87,7 +87,7 @@ final class MasterScenario {
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
                     + " unfence, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
-                    + " restart-without-log, apply, backup, restore, dns-repair, problems, dns, resolved";
+                    + " restart-without-log, apply, backup, restore, dns-repair, truncation, problems, dns, resolved";
 
     private static final MasterInfo MASTER_INFO = masterInfo(List.of());
 
@@ -292,6 +292,7 @@ final class MasterScenario {
                                 line.number(line.argument(0, "epoch"), "the epoch in the DNS"),
                                 "ann",
                                 "after a restore"));
+            case "truncation" -> printTruncation(line.argument(0, "member"));
             case "problems" -> printProblems(line);
             case "sources" -> printSources(line);
             case "dns" -> printDns(line);
@@ -511,6 +512,19 @@ final class MasterScenario {
         if (goal.leaseMillis() > 0) {
             currentLeader.recordLeaseGrant(GROUP, agent.member(), goal, nanos());
         }
+    }
+
+    private void printTruncation(String member) {
+        Arbiter currentLeader = Objects.requireNonNull(leader);
+        print("goal: " + describePrimaryPosition(currentLeader.goal(GROUP, member)) + "; advisory goal: "
+                + describePrimaryPosition(currentLeader.advisoryGoal(GROUP, member)));
+    }
+
+    private static String describePrimaryPosition(@Nullable Goal goal) {
+        return goal == null
+                ? "none"
+                : goal.role().name().toLowerCase(Locale.ROOT) + ", primary position "
+                        + Objects.requireNonNullElse(goal.primaryPosition(), "unknown");
     }
 
     private void applyGoal(String name) {

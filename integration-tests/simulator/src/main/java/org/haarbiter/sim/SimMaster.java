@@ -637,6 +637,7 @@ final class SimMaster extends SimProcess {
             Goal desired = arbiter.goal(reply.path().groupName, reply.path().member);
             // The addresses for the connectivity check may lag by one tick, so they are not compared.
             if (desired != null
+                    && !reply.response().isAdvisory()
                     && !desired.withOtherMembers(sent.otherMembers()).equals(sent)) {
                 throw new InvariantChecker.Violation(
                         "2 responses carry the current goal", "sent " + sent + ", but the current goal is " + desired);

@@ -189,6 +189,16 @@ public final class MysqlGtidSet implements Position {
         return List.copyOf(merged);
     }
 
+    /** True if the set has this transaction of a server, whose UUID is in lower case. */
+    public boolean contains(String uuid, long number) {
+        for (Range range : sources().getOrDefault(uuid, List.of())) {
+            if (number <= range.last()) {
+                return number >= range.first();
+            }
+        }
+        return false;
+    }
+
     /** Returns the union of both sets. */
     public MysqlGtidSet union(MysqlGtidSet other) {
         TreeMap<String, List<Range>> union = new TreeMap<>(sources());

@@ -14,6 +14,7 @@ import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
@@ -178,7 +179,7 @@ public final class GoalPlanner {
             return fencedGoal(term, group, fenceOverride.describe());
         }
         if (member.status() == MembershipStatus.OUT_OF_SYNC) {
-            return fencedGoal(term, group, "it is out of sync until it is verified to have no errant transactions");
+            return outOfSyncGoal(term, group, lastReport.report().state() == ServerState.DEAD ? primary : null);
         }
         Phase.CatchUp catchUp = group.phase() instanceof Phase.Sealing sealing ? sealing.catchUp() : null;
         Member catchUpSource =
@@ -485,6 +486,34 @@ public final class GoalPlanner {
             }
         }
         return new PeerList(peers, complete && !group.peers().isEmpty());
+    }
+
+    /**
+     * What to tell an agent that has not reached its server; null for nothing. Only an out-of-sync MySQL member needs to know anything
+     * before its server starts.
+     */
+    public static @Nullable Goal advisoryGoal(
+            Group group, String memberName, Map<String, ReceivedReport> reports, long term) {
+        Member member = group.members().get(memberName);
+        return member != null
+                        && member.status() == MembershipStatus.OUT_OF_SYNC
+                        && group.positionKind() == PositionKind.MYSQL_GTID
+                ? outOfSyncGoal(term, group, reports.get(group.primary())).withStamp(group.stamp())
+                : null;
+    }
+
+    /** Given the primary's report, the goal has the position to which a crashed MySQL primary truncates its binary log. */
+    private static Goal outOfSyncGoal(long term, Group group, @Nullable ReceivedReport primary) {
+        Goal goal = fencedGoal(term, group, "it is out of sync until it is verified to have no errant transactions");
+        // Until the candidate is writable, it may still receive transactions, and the old primary may be selected
+        // again.
+        return primary != null
+                        && group.positionKind() == PositionKind.MYSQL_GTID
+                        && primary.report().writableEpoch() == group.epoch()
+                        && !primary.report().rebuilding()
+                        && !primary.lostAppliedTransactions()
+                ? goal.withPrimaryPosition(knownPosition(group, primary))
+                : goal;
     }
 
     private static Goal observeGoal(long term, long epoch, String reason) {
