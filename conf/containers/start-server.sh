@@ -48,6 +48,17 @@ server_id() {
   cat "$file"
 }
 
+# Like 'ha-agent before-start': waits for at most 30 s while the agent truncates a crashed primary's binary log.
+await_agent() {
+  local request=$data/.ha-arbiter-starting since=$SECONDS
+  [ ! -e "$data/.ha-arbiter-primary" ] || mv -fT "$data/.ha-arbiter-primary" "$request" || return 0
+  while [ "$((SECONDS - since))" -lt 30 ]; do
+    [ "$(stat -c %h "$request" 2>/dev/null || echo 0)" -gt 1 ] || break
+    sleep 0.05
+  done
+  rm -f "$request" || true
+}
+
 sql_options=(--datadir="$data" --socket="$data/mysql.sock" --pid-file=/tmp/mysqld.pid
   --log-bin=binlog --relay-log=relay --skip-name-resolve --event-scheduler=DISABLED)
 case ${1:-} in
@@ -60,6 +71,7 @@ case ${1:-} in
     fi
     # The lock of a killed server may name a pid that another process has now.
     rm -f "$data/mysql.sock.lock"
+    [ "$option" = --initialize-only ] || await_agent
     start mysqld --defaults-file="$conf/mysql-fenced.cnf" "${sql_options[@]}" --server-id="$(server_id)" --secure-file-priv=NULL --mysqlx=OFF
     ;;
   mariadb)

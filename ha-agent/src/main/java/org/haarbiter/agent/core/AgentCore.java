@@ -68,6 +68,7 @@ public final class AgentCore {
     private String errantTransactions = "";
     private boolean stopping;
     private long watchdogLeaseMillis;
+    private String logTruncation = "";
 
     /**
      * Creates the core of a new agent.
@@ -282,6 +283,11 @@ public final class AgentCore {
     /** Records that the server's errant transactions were exported. The message is for the audit log. */
     public void recordErrantExport(String message) {
         errantTransactions = message;
+    }
+
+    /** Records what a truncation of the server's log removed; empty for nothing. The message is for the audit log. */
+    public void recordLogTruncation(String message) {
+        logTruncation = message;
     }
 
     /** The server's health, excluding the time-dependent lease (see {@link #hasLease}); null before the first probe. */
@@ -648,7 +654,7 @@ public final class AgentCore {
                 new MemberReport.DataStatus(
                         completeness.isComplete() && !rebuilding,
                         rebuilding,
-                        errantTransactions,
+                        savedTransactions(),
                         !completeness.startConfirmed()),
                 identity.electable() && !rebuilding ? server.priority() : 0,
                 grantor.peerLeaseStatus(
@@ -663,5 +669,12 @@ public final class AgentCore {
                 eligibility.blockers().isEmpty()
                         ? eligibility
                         : eligibility.withBlockers(reportIdentity.attributeProblems(eligibility.blockers())));
+    }
+
+    private String savedTransactions() {
+        if (logTruncation.isEmpty()) {
+            return errantTransactions;
+        }
+        return errantTransactions.isEmpty() ? logTruncation : logTruncation + "; " + errantTransactions;
     }
 }

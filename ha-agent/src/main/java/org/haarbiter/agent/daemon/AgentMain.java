@@ -37,6 +37,9 @@ public final class AgentMain {
                                  privileges, disk, ports, masters and certificates. Changes nothing.
               fence-after-stop   Fence the server, unless SERVICE_RESULT shows that the agent stopped gracefully or the
                                  server is a running replica. For ExecStopPost in a systemd unit.
+              before-start DATA-DIRECTORY
+                                 Wait for at most 30 s while the agent truncates a crashed MySQL primary's binary log.
+                                 For ExecStartPre in the server's unit. It does not take --config.
               watchdog           Kill the agent if it hangs, and fence its server unless it stopped gracefully. Replaces
                                  the systemd unit; run it in a container of its own, with the agent's settings.
               help               Show this help.

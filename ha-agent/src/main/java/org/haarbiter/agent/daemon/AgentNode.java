@@ -21,6 +21,7 @@ import org.haarbiter.agent.core.AgentCore;
 import org.haarbiter.agent.core.AgentTimeouts;
 import org.haarbiter.agent.core.MemberIdentity;
 import org.haarbiter.agent.engine.Engine;
+import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.common.join.CertificateRenewer;
 import org.haarbiter.common.model.ConnectivityFailure;
 import org.haarbiter.common.model.EpochStamp;
@@ -93,6 +94,9 @@ public final class AgentNode implements AutoCloseable {
     private final PreparationRunner preparation;
     private final ExecutorService adoptionWriter =
             Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-adoption"));
+    private final ExecutorService startHookWorker =
+            Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-start-hook"));
+    private final @Nullable StartHookHandler startHook;
 
     // Confined to the loop thread.
     private final AgentCore core;
@@ -194,6 +198,8 @@ public final class AgentNode implements AutoCloseable {
         this.epochWriter = Executors.newSingleThreadExecutor(DaemonThreads.factory("agent-epoch"));
         this.adoption = new AdoptionMarker(
                 identity.group(), identity.member(), engine::dataDirectory, adoptionWriter, Ticker.SYSTEM);
+        LogTruncator truncator = engine.logTruncator();
+        this.startHook = truncator == null ? null : new StartHookHandler(truncator, startHookWorker, Ticker.SYSTEM);
         this.core = new AgentCore(
                 identity,
                 engine.capabilities(),
@@ -280,6 +286,7 @@ public final class AgentNode implements AutoCloseable {
                 watchdog,
                 virtualIps);
         listener.loop = loop;
+        listener.startHook = startHook;
         if (renewer != null) {
             listener.rosters = roster -> onRoster(roster, masterAddresses, newLink);
             renewer.start();
@@ -346,6 +353,7 @@ public final class AgentNode implements AutoCloseable {
         }
         completenessFile.update(core.completenessMarker(), epochWriter);
         MemberReport report = heartbeat.report();
+        updateStartHook(report, goal);
         if (goal == null || !goal.released()) {
             adoptionDeletion = null;
             preparation.update(goal, report);
@@ -366,6 +374,15 @@ public final class AgentNode implements AutoCloseable {
                     goal != null && goal.role() != TargetRole.OBSERVE,
                     instance -> loop.post(() -> core.markPreviouslyAdopted(instance)));
         }
+    }
+
+    private void updateStartHook(MemberReport report, @Nullable Goal goal) {
+        LogTruncator truncator = engine.logTruncator();
+        if (startHook == null || truncator == null) {
+            return;
+        }
+        startHook.onHeartbeat(report, goal, mastersConnected() > 0);
+        core.recordLogTruncation(truncator.summary());
     }
 
     /** Replaces the records of the adoption with the release, and retries after a failure. Returns true once done. */
@@ -545,6 +562,8 @@ public final class AgentNode implements AutoCloseable {
         /** The master that responded last. Only a leader responds. */
         volatile @Nullable HostPort leader;
 
+        volatile @Nullable StartHookHandler startHook;
+
         volatile Consumer<Roster> rosters = roster -> {};
 
         @Override
@@ -560,6 +579,10 @@ public final class AgentNode implements AutoCloseable {
         @Override
         public void onResponse(HostPort master, HeartbeatResponse response) {
             leader = master;
+            StartHookHandler hook = startHook;
+            if (hook != null) {
+                hook.onGoal(response.goal());
+            }
             AgentLoop currentLoop = loop;
             if (currentLoop != null) {
                 currentLoop.onResponse(response);
@@ -639,6 +662,7 @@ public final class AgentNode implements AutoCloseable {
         }
         epochWriter.shutdownNow();
         adoptionWriter.shutdownNow();
+        startHookWorker.shutdownNow();
         engine.close();
         stateProbe.close();
     }

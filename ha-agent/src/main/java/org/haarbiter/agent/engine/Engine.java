@@ -233,6 +233,11 @@ public interface Engine extends AutoCloseable {
         return List.of();
     }
 
+    /** Truncates the server's log after a crash; null if the server needs no help with that. */
+    default @Nullable LogTruncator logTruncator() {
+        return null;
+    }
+
     /** The connection limits and rejection counts of the engine's own listeners. */
     default List<ConnectionLimits> connectionLimits() {
         return List.of();

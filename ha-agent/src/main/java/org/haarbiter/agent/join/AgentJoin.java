@@ -85,6 +85,7 @@ final class AgentJoin {
                     unit,
                     process.user(),
                     options.name("--account-prefix", "ha"),
+                    dataDirectory(setup),
                     setup.configTarget());
             JoinClient client = JoinClient.connect(master, token);
             AgentLayout layout = new AgentLayout(client.group());
@@ -250,14 +251,19 @@ final class AgentJoin {
         }
     }
 
-    private static String dropIn(AgentLayout layout, ListeningProcess process, ServerSetup setup)
-            throws IOException, JoinException {
+    private static String dataDirectory(ServerSetup setup) throws JoinException {
         String data = setup.dataDirectory().toString();
         // The server reports this path, and must not be able to add lines to a unit.
         if (!data.matches("/[^\\p{Cntrl}\"\\\\%]*")) {
             throw new JoinException("The data directory '" + data
                     + "' must be absolute, without quotes, backslashes and percent signs.");
         }
+        return data;
+    }
+
+    private static String dropIn(AgentLayout layout, ListeningProcess process, ServerSetup setup)
+            throws IOException, JoinException {
+        String data = dataDirectory(setup);
         return HEADER
                 + """
                 [Unit]

@@ -10,10 +10,17 @@ import org.haarbiter.common.settings.SettingsReader;
  *
  * @param unit the server's systemd service
  * @param user the server's operating system user
+ * @param dataDirectory the server's data directory, checked to be safe within a unit file
  * @param configTarget see {@link ServerSetup#configTarget}
  */
 record JoinedServer(
-        String engine, int port, String unit, String user, String accountPrefix, List<String> configTarget) {
+        String engine,
+        int port,
+        String unit,
+        String user,
+        String accountPrefix,
+        String dataDirectory,
+        List<String> configTarget) {
 
     static JoinedServer read(AgentLayout layout) {
         return SettingsReader.file(layout.serverFile())
@@ -23,6 +30,7 @@ record JoinedServer(
                         root.string("unit"),
                         root.string("user"),
                         root.string("account-prefix"),
+                        root.string("data-directory"),
                         root.string("config-target").lines().toList()));
     }
 
@@ -38,6 +46,8 @@ record JoinedServer(
                 user,
                 "account-prefix",
                 accountPrefix,
+                "data-directory",
+                dataDirectory,
                 "config-target",
                 String.join("\n", configTarget)));
     }

@@ -19,13 +19,15 @@ import org.jspecify.annotations.Nullable;
  *
  * @param mainFile the last option file that the server reads by default
  * @param section the option group of this server
- * @param stopDropIn where the equivalent of {@code conf/mysql-stop.conf} goes; null for MariaDB
+ * @param dataDirectory the server's data directory
+ * @param hooksDropIn where the equivalent of {@code conf/mysql-start.conf} and {@code conf/mysql-stop.conf} goes; null for MariaDB
  */
 record SqlConfigInstaller(
         AgentLayout layout,
         Path mainFile,
         String section,
-        @Nullable Path stopDropIn) implements ConfigInstaller {
+        String dataDirectory,
+        @Nullable Path hooksDropIn) implements ConfigInstaller {
     private static final String INCLUDE_DIRECTORY = "!includedir ";
     private static final Pattern ALLOWED = Pattern.compile("""
             (loose_)?(
@@ -46,8 +48,9 @@ record SqlConfigInstaller(
                 layout,
                 Path.of(server.configTarget().get(0)),
                 server.configTarget().get(1),
+                server.dataDirectory(),
                 server.engine().equals("mysql")
-                        ? AgentLayout.UNITS.resolve(server.unit() + ".d/ha-arbiter-stop.conf")
+                        ? AgentLayout.UNITS.resolve(server.unit() + ".d/ha-arbiter-hooks.conf")
                         : null);
     }
 
@@ -82,17 +85,23 @@ record SqlConfigInstaller(
                 Files.deleteIfExists(file);
             }
         }
-        if (stopDropIn != null) {
+        if (hooksDropIn != null) {
             if (target == null) {
-                Files.deleteIfExists(stopDropIn);
+                Files.deleteIfExists(hooksDropIn);
             } else {
-                HostChanges.replace(stopDropIn, """
-                        # Written by 'hactl adopt'. Disconnects the clients first, because MySQL's shutdown acknowledges
-                        # commits that still wait for a replica.
+                HostChanges.replace(
+                        hooksDropIn,
+                        """
+                        # Written by 'hactl adopt'.
                         [Service]
                         EnvironmentFile=-/etc/default/ha-arbiter-agent
+                        # Waits while the agent removes a crashed primary's unacknowledged transactions.
+                        ExecStartPre=-%s before-start "%s"
+                        # Disconnects the clients first, because MySQL's shutdown acknowledges commits that still wait for a replica.
                         ExecStop=-%s
-                        """.formatted(layout.helperCommand("offline")), null);
+                        """.formatted(
+                                AgentLayout.PROGRAM, dataDirectory.replace("$", "$$"), layout.helperCommand("offline")),
+                        null);
             }
             HostChanges.run("systemctl", "daemon-reload");
         }

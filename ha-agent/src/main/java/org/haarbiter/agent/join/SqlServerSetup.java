@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -40,8 +41,8 @@ final class SqlServerSetup implements ServerSetup {
         this.socket = socket;
         this.admin = admin;
         this.dialect = SqlDialect.ofVersion(admin.serverVersion());
-        this.variables =
-                query("SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'datadir', 'basedir')");
+        this.variables = query(
+                "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'port', 'datadir', 'basedir', 'log_bin_basename')");
         String rejection = dialect.versionRejection(variables.variable("version"));
         if (rejection != null) {
             throw new JoinException(rejection);
@@ -164,9 +165,19 @@ final class SqlServerSetup implements ServerSetup {
 
     @Override
     public List<String> unitSettings() {
-        return socket.startsWith("/tmp") || socket.startsWith("/var/tmp")
-                ? List.of("PrivateTmp=no", "ReadWritePaths=/tmp")
-                : List.of();
+        List<String> lines = new ArrayList<>();
+        if (socket.startsWith("/tmp") || socket.startsWith("/var/tmp")) {
+            lines.addAll(List.of("PrivateTmp=no", "ReadWritePaths=/tmp"));
+        }
+        // The agent truncates a crashed MySQL primary's binary log. The server must not be able to add lines to the
+        // unit.
+        String logs = variables.variable("log_bin_basename").replaceFirst("/[^/]*$", "");
+        if (dialect == SqlDialect.MYSQL
+                && logs.matches("/[\\w./-]+")
+                && !Path.of(logs).startsWith(dataDirectory())) {
+            lines.add("ReadWritePaths=-" + logs);
+        }
+        return lines;
     }
 
     @Override

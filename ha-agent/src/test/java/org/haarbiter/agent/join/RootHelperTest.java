@@ -102,7 +102,8 @@ class RootHelperTest {
     }
 
     private SqlConfigInstaller installer() {
-        return new SqlConfigInstaller(new AgentLayout("orders"), directory.resolve("my.cnf"), "mysqld", null);
+        return new SqlConfigInstaller(
+                new AgentLayout("orders"), directory.resolve("my.cnf"), "mysqld", "/var/lib/mysql", null);
     }
 
     private String configure(String settings) {

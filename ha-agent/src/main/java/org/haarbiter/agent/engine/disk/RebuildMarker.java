@@ -23,6 +23,9 @@ public final class RebuildMarker {
     /** The donor value for a log reset, when no rebuild has started. */
     private static final String LOG_RESET = "log-reset";
 
+    /** The donor value for a log truncation that cannot be verified, when no rebuild has started. */
+    private static final String UNVERIFIED_TRUNCATION = "unverified-truncation";
+
     private final Path directory;
     private final Path file;
     private volatile @Nullable Content content;
@@ -66,6 +69,12 @@ public final class RebuildMarker {
         return current != null && current.donor().equals(LOG_RESET);
     }
 
+    /** True if the server needs a rebuild, but none has started to replace its data. */
+    public boolean hasOwnData() {
+        Content current = content;
+        return isLogReset() || (current != null && current.donor().equals(UNVERIFIED_TRUNCATION));
+    }
+
     /**
      * Why the server's data cannot be trusted; null if it can.
      *
@@ -81,6 +90,13 @@ public final class RebuildMarker {
                     ProblemCode.REBUILD_REQUIRED,
                     "The server's log was reset while it was writable, so its transactions reuse existing transaction IDs (recorded in "
                             + file + ").",
+                    "Replace its data with hactl rebuild.");
+        }
+        if (hasOwnData()) {
+            return Problem.warning(
+                    ProblemCode.REBUILD_REQUIRED,
+                    "The truncation of the server's binary log cannot be verified, because the server was started with"
+                            + " innodb_force_recovery or the agent's record is damaged (recorded in " + file + ").",
                     "Replace its data with hactl rebuild.");
         }
         return current == null
@@ -106,6 +122,11 @@ public final class RebuildMarker {
     /** Durably writes the marker for a server whose log was reset while it was writable. */
     public void writeLogReset() throws IOException {
         write(LOG_RESET, "?");
+    }
+
+    /** Durably writes the marker for a server that may have kept transactions that were removed from its log. */
+    public void writeUnverifiedTruncation() throws IOException {
+        write(UNVERIFIED_TRUNCATION, "?");
     }
 
     /** Removes the marker: the data is complete. */

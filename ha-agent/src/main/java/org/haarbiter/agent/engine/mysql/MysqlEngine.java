@@ -7,6 +7,7 @@ import java.util.function.BooleanSupplier;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.FollowRequest;
 import org.haarbiter.agent.engine.GracePeriod;
+import org.haarbiter.agent.engine.LogTruncator;
 import org.haarbiter.agent.engine.Observation;
 import org.haarbiter.agent.engine.ProgressListener;
 import org.haarbiter.agent.engine.PromoteRequest;
@@ -33,6 +34,7 @@ import org.haarbiter.agent.engine.mysql.replication.ProbeResult;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaConnectionReader;
 import org.haarbiter.agent.engine.mysql.replication.ReplicaStatus;
 import org.haarbiter.agent.engine.mysql.replication.UnmanagedChannels;
+import org.haarbiter.agent.engine.mysql.truncation.BinlogTruncator;
 import org.haarbiter.agent.process.ServerProcess;
 import org.haarbiter.common.model.HostPort;
 import org.haarbiter.common.model.position.MysqlGtidSet;
@@ -48,6 +50,7 @@ public final class MysqlEngine extends SqlEngine {
     private static final long QUERY_WAIT_NANOS = 20_000_000;
     private static final long DISCONNECT_TIMEOUT_NANOS = 100_000_000;
     private static final long STOP_TIMEOUT_NANOS = 100_000_000;
+    private static final long TRUNCATOR_QUERY_TIMEOUT_NANOS = 2_000_000_000L;
     private static final long WAIT_STEP_MILLIS = 200;
 
     /**
@@ -102,9 +105,23 @@ public final class MysqlEngine extends SqlEngine {
 
     private volatile SemiSyncPlugins plugins = SemiSyncPlugins.UNKNOWN;
 
+    private final BinlogTruncator truncator;
+
     /** Starts monitoring. The server need not be running yet. */
     public MysqlEngine(MysqlSettings settings) {
         super(settings, SqlDialect.MYSQL, new MysqlChannels());
+        this.truncator = new BinlogTruncator(
+                settings.dataDirectory(), settings.rebuild().stateDirectory(), rebuilds.marker(), sql -> {
+                    long deadline = System.nanoTime() + TRUNCATOR_QUERY_TIMEOUT_NANOS;
+                    try (MysqlConnection session = local.openSession(deadline)) {
+                        return session.run(sql, deadline).get(0);
+                    }
+                });
+    }
+
+    @Override
+    public LogTruncator logTruncator() {
+        return truncator;
     }
 
     @Override
@@ -315,6 +332,7 @@ public final class MysqlEngine extends SqlEngine {
     @Override
     @Nullable
     Observation sealGroupChannel(Duration timeout) throws EngineException {
+        truncator.verify();
         rebuilds.requireDataAllowingLogReset("stopping the receiver thread");
         long deadline = System.nanoTime() + timeout.toNanos();
         ServerProcess server = local.process();
@@ -397,6 +415,7 @@ public final class MysqlEngine extends SqlEngine {
 
     @Override
     void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout) throws EngineException {
+        truncator.verify();
         long deadline = System.nanoTime() + timeout.toNanos();
         if (request.requiredAcks() > 0
                 && !plugins.sourceLoaded()
@@ -635,6 +654,7 @@ public final class MysqlEngine extends SqlEngine {
     void replicateFrom(FollowRequest request, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         String operation = "replicating from " + request.source();
+        truncator.verify();
         rebuilds.requireCompleteData(operation);
         if (request.sendsAcks()
                 && !plugins.replicaLoaded()
@@ -694,7 +714,9 @@ public final class MysqlEngine extends SqlEngine {
     ErrantTransactionExporter.@Nullable Selection errantTransactions(
             String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadline) throws EngineException {
         String operation = "exporting the errant transactions ";
-        MysqlGtidSet errant = ((MysqlGtidSet) status.received()).minus(MysqlGtidSet.parse(primaryPosition));
+        MysqlGtidSet errant = ((MysqlGtidSet) status.received())
+                .minus(MysqlGtidSet.parse(primaryPosition))
+                .minus(truncator.savedTransactions());
         if (errant.isEmpty()) {
             return null;
         }

@@ -239,7 +239,7 @@ class ProtectRunningSqlGroupIT {
         private List<String> footprint() throws Exception {
             return collect(
                     "mariadb -Ne \"SELECT User, Host FROM mysql.user WHERE User != 'ha_repl'\" && find /etc /var/lib/mysql ! -type d"
-                            + " | sed -nE '/ha-agent@|ha-helper|agent-orders|joined|ha-arbiter-stop|\\.ha-arbiter/p'");
+                            + " | sed -nE '/ha-agent@|ha-helper|agent-orders|joined|ha-arbiter-hooks|\\.ha-arbiter/p'");
         }
 
         private List<String> collect(String script) throws Exception {

@@ -111,7 +111,7 @@ public final class RebuildCoordinator {
      * safe on such a server, where waiting commits would otherwise block the rebuild.
      */
     public void requireDataAllowingLogReset(String operation) throws EngineException {
-        if (isRebuilding() || !marker.isLogReset()) {
+        if (isRebuilding() || !marker.hasOwnData()) {
             requireCompleteData(operation);
         }
     }

@@ -1,0 +1,67 @@
+package org.haarbiter.agent.engine.mysql.truncation;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import org.haarbiter.agent.engine.disk.DurableFiles;
+import org.haarbiter.common.model.position.MysqlGtidSet;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The durable record of a truncation, from before the log is changed until the member has rejoined.
+ *
+ * @param gtids the removed transactions
+ * @param savedFile where they are saved
+ */
+record TruncationMarker(State state, MysqlGtidSet gtids, String savedFile) {
+    static final TruncationMarker NONE = of(State.NONE);
+
+    enum State {
+        NONE,
+        /** The log may have been truncated, and the server has not been checked since. */
+        UNVERIFIED,
+        /** Crash recovery has rolled back all removed transactions. */
+        ROLLED_BACK,
+        /** The server has some of the removed transactions, or may have. */
+        FAILED,
+        /** The file is damaged, so a truncation cannot be verified. */
+        UNREADABLE
+    }
+
+    private static TruncationMarker of(State state) {
+        return new TruncationMarker(state, MysqlGtidSet.parse(""), "");
+    }
+
+    static TruncationMarker read(Path file) {
+        try {
+            List<String> lines = Files.readAllLines(file);
+            return new TruncationMarker(State.valueOf(lines.get(0)), MysqlGtidSet.parse(lines.get(1)), lines.get(2));
+        } catch (NoSuchFileException e) {
+            return NONE;
+        } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
+            LoggerFactory.getLogger(TruncationMarker.class).error("cannot read {}: {}", file, e.toString());
+            return of(State.UNREADABLE);
+        }
+    }
+
+    void write(Path file) throws IOException {
+        DurableFiles.replace(file, state + "\n" + gtids + "\n" + savedFile + "\n");
+    }
+
+    TruncationMarker with(State newState) {
+        return new TruncationMarker(newState, gtids, savedFile);
+    }
+
+    boolean needsVerification() {
+        return state == State.UNVERIFIED || state == State.UNREADABLE;
+    }
+
+    String summary() {
+        return gtids.isEmpty()
+                ? ""
+                : (state == State.FAILED ? "" : "its binary log was truncated: ") + gtids.transactions()
+                        + " transactions missing on the primary (" + gtids + ") are saved in " + savedFile;
+    }
+}

@@ -1,0 +1,125 @@
+package org.haarbiter.agent.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.haarbiter.agent.engine.LogTruncator;
+import org.haarbiter.common.model.AckStatus;
+import org.haarbiter.common.model.Eligibility;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Goal;
+import org.haarbiter.common.model.HostPort;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.PeerLeaseStatus;
+import org.haarbiter.common.model.PeerList;
+import org.haarbiter.common.model.ReplicationStatus;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.ServerStatus;
+import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.WatchdogStatus;
+import org.haarbiter.common.model.position.PositionKind;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The member is db1, the primary of epoch 3 of group 7. */
+class StartHookHandlerTest {
+    private final List<String> calls = new ArrayList<>();
+    private long nowNanos;
+    private boolean dataInUse;
+
+    private final StartHookHandler handler = new StartHookHandler(
+            new LogTruncator() {
+                @Override
+                public void arm(EpochStamp stamp) {
+                    calls.add("arm");
+                }
+
+                @Override
+                public void disarm() {
+                    calls.add("disarm");
+                }
+
+                @Override
+                public @Nullable EpochStamp waitingStart() {
+                    return calls.contains("start") ? null : new EpochStamp(7, 3, 0, 0, "");
+                }
+
+                @Override
+                public boolean truncate(String primaryPosition) {
+                    return !dataInUse && calls.add("truncate to " + primaryPosition);
+                }
+
+                @Override
+                public void allowStart() {
+                    calls.add("start");
+                }
+
+                @Override
+                public String summary() {
+                    return "";
+                }
+            },
+            Runnable::run,
+            () -> nowNanos);
+
+    private static Goal goal(
+            TargetRole role, long group, long epoch, String primary, @Nullable String position, int acks) {
+        return new Goal(1, epoch, role, null, "", 0, acks, false, position, PeerList.NONE, "")
+                .withStamp(new EpochStamp(group, epoch, 1, 1, primary));
+    }
+
+    /** Sends two heartbeats, a minute apart. */
+    private void run(ServerState state, Goal goal, boolean connected) {
+        MemberReport report = new MemberReport(
+                new MemberReport.Identity(
+                        "g", "db1", "north", "mysql", PositionKind.MYSQL_GTID, new HostPort("db1", 1)),
+                new ServerStatus(state, "", "process", "", "", false),
+                new ReplicationStatus(null, false, false, "", "", -1, -1),
+                new MemberReport.Epochs(3, 3, 3, 3, 3),
+                new AckStatus(-1, 0, -1),
+                new MemberReport.DataStatus(true, false, "", false),
+                100,
+                PeerLeaseStatus.NONE,
+                WatchdogStatus.NONE,
+                null,
+                List.of(),
+                Eligibility.UNKNOWN);
+        for (int i = 0; i < 2; i++) {
+            handler.onGoal(goal);
+            handler.onHeartbeat(report, goal, connected);
+            nowNanos += 60_000_000_000L;
+        }
+    }
+
+    @Test
+    void isArmedOnlyForPrimaryThatWaitsForAcks() {
+        run(ServerState.RUNNING, goal(TargetRole.PRIMARY, 7, 3, "db1", null, 0), true);
+        run(ServerState.RUNNING, goal(TargetRole.PRIMARY, 7, 3, "db1", null, 1), true);
+        run(ServerState.RUNNING, goal(TargetRole.FENCED, 7, 4, "db2", null, 0), true);
+        assertThat(calls).containsExactly("disarm", "arm");
+        run(ServerState.RUNNING, Goal.ofRelease(1, 4, null), true);
+        assertThat(calls).containsExactly("disarm", "arm", "disarm");
+    }
+
+    @Test
+    void waitsForMastersThenPromotionThenProcessExit() {
+        run(ServerState.DEAD, goal(TargetRole.PRIMARY, 7, 3, "db1", null, 1), false);
+        run(ServerState.DEAD, goal(TargetRole.FENCED, 7, 4, "db2", null, 0), true);
+        dataInUse = true;
+        run(ServerState.DEAD, goal(TargetRole.FENCED, 7, 4, "db2", "p", 0), true);
+        assertThat(calls).isEmpty();
+        dataInUse = false;
+        run(ServerState.DEAD, goal(TargetRole.FENCED, 7, 4, "db2", "p", 0), true);
+        assertThat(calls).containsExactly("truncate to p", "start");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"FENCED,8,4,db2", "FENCED,7,3,db2", "FENCED,7,4,db1", "FENCED,7,4,''", "REPLICA,7,4,db2"})
+    void startsUnchangedWithoutProof(TargetRole role, long group, long epoch, String primary) {
+        run(ServerState.DEAD, goal(role, group, epoch, primary, "p", 0), true);
+        assertThat(calls).containsExactly("start");
+    }
+}

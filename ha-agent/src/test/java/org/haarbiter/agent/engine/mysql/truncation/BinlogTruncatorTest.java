@@ -1,0 +1,138 @@
+package org.haarbiter.agent.engine.mysql.truncation;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.haarbiter.agent.engine.mysql.truncation.BinlogTailTest.SERVER;
+import static org.haarbiter.agent.engine.mysql.truncation.BinlogTailTest.logUpTo;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.haarbiter.agent.engine.EngineException;
+import org.haarbiter.agent.engine.disk.RebuildMarker;
+import org.haarbiter.agent.engine.mysql.client.MysqlException;
+import org.haarbiter.agent.engine.mysql.client.QueryResult;
+import org.haarbiter.common.model.EpochStamp;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The server has crashed with transactions 1 to 4, and its start hook waits. Each call of {@link #agent} is a new agent process. */
+class BinlogTruncatorTest {
+    private static final String PRIMARY = SERVER + ":1-2";
+
+    @TempDir
+    Path data;
+
+    @TempDir
+    Path state;
+
+    private List<String> response = List.of("./binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "InnoDB");
+
+    private BinlogTruncator agent() {
+        return new BinlogTruncator(data, state, new RebuildMarker(state), sql -> {
+            if (response.isEmpty()) {
+                throw MysqlException.timeout();
+            }
+            QueryResult result = new QueryResult();
+            result.addRow(new ArrayList<>(response));
+            return result;
+        });
+    }
+
+    private Path log() {
+        return data.resolve("binlog.000002");
+    }
+
+    @BeforeEach
+    void crash() throws IOException, EngineException {
+        Files.createFile(data.resolve("ibdata1"));
+        Files.createFile(data.resolve("ibtmp1"));
+        Files.writeString(data.resolve("binlog.index"), "./binlog.000001\n./binlog.000002\n");
+        Files.write(log(), logUpTo(4));
+        agent().arm(new EpochStamp(7, 3, 1, 1, "db1"));
+        Files.move(data.resolve(".ha-arbiter-primary"), data.resolve(".ha-arbiter-starting"));
+    }
+
+    @Test
+    void savesAndTruncatesOnce() throws IOException, EngineException {
+        assertThat(agent().waitingStart()).isEqualTo(new EpochStamp(7, 3, 0, 0, ""));
+        assertThat(agent().truncate(PRIMARY)).isTrue();
+        assertThat(agent().truncate(PRIMARY)).isTrue();
+
+        assertThat(log()).hasBinaryContent(logUpTo(2));
+        String summary = agent().summary();
+        assertThat(summary).contains("truncated: 2 transactions", SERVER + ":3-4");
+        assertThat(Files.readAllBytes(Path.of(summary.substring(summary.indexOf("saved in ") + 9))))
+                .endsWith(Arrays.copyOfRange(logUpTo(4), logUpTo(2).length, logUpTo(4).length));
+    }
+
+    @Test
+    void changesNothingIfTailCannotBeSaved() throws IOException {
+        Files.createFile(state.resolve("errant-transactions"));
+        assertThatThrownBy(() -> agent().truncate(PRIMARY)).isInstanceOf(EngineException.class);
+        assertThat(log()).hasBinaryContent(logUpTo(4));
+    }
+
+    /** That start's recovery may have committed the tail, without recording its GTIDs in InnoDB. */
+    @Test
+    void changesNothingAfterAnotherStart() throws IOException {
+        Files.delete(data.resolve("ibtmp1"));
+        Files.createFile(data.resolve("ibtmp1"));
+        assertThatThrownBy(() -> agent().truncate(PRIMARY)).hasMessageContaining("has been started since");
+        assertThat(log()).hasBinaryContent(logUpTo(4));
+    }
+
+    @Test
+    void changesNothingAfterHookHasTimedOut() throws IOException {
+        Files.delete(data.resolve(".ha-arbiter-starting"));
+        assertThatThrownBy(() -> agent().truncate(PRIMARY)).hasMessageContaining("timed out");
+        assertThat(log()).hasBinaryContent(logUpTo(4));
+    }
+
+    @Test
+    void staysUnverifiedUntilServerResponds() throws EngineException {
+        agent().truncate(PRIMARY);
+        response = List.of();
+        agent().disarm();
+        assertThatThrownBy(() -> agent().verify()).hasMessageContaining("verifying the truncation");
+
+        response = List.of(PRIMARY, "0");
+        agent().verify();
+        agent().disarm();
+        assertThat(agent().summary()).isEmpty();
+    }
+
+    @Test
+    void forcedRecoveryRequiresRebuild() throws EngineException {
+        agent().truncate(PRIMARY);
+        response = List.of(PRIMARY, "3");
+        assertRequiresRebuild();
+    }
+
+    @Test
+    void damagedMarkerRequiresRebuild() throws IOException {
+        Files.writeString(state.resolve("binlog-truncation"), "UNVER");
+        response = List.of(PRIMARY, "0");
+        assertRequiresRebuild();
+    }
+
+    private void assertRequiresRebuild() {
+        assertThatThrownBy(() -> agent().verify()).hasMessageContaining("cannot be verified");
+        assertThat(new RebuildMarker(state).problem(false))
+                .extracting(Problem::code)
+                .isEqualTo(ProblemCode.REBUILD_REQUIRED);
+    }
+
+    @Test
+    void isNotArmedWithAnotherTransactionalEngine() {
+        response = List.of("./binlog.index", "", "ibdata1:12M", "ibtmp1:12M", "ROCKSDB,InnoDB");
+        assertThatThrownBy(() -> agent().arm(EpochStamp.NONE)).hasMessageContaining("ROCKSDB");
+        assertThat(data.resolve(".ha-arbiter-primary")).doesNotExist();
+    }
+}
