@@ -15,6 +15,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                                [--profile fast|normal|wan] | --list
        scripts/bench.sh load [--seconds N] [--profile fast,normal,wan] [--groups 1,4,12] [--engine mysql|mariadb|redis]
                              [--extra-engine redis|mariadb|mysql] [--rate WRITES_PER_SECOND] [--kill-interval SECONDS] [--work DIRECTORY] [--json]
+       scripts/bench.sh crash-rejoin [--crashes N] [--seed S] [--mysql 8.0|8.4]
        scripts/bench.sh redis-cluster [--runs N]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
@@ -57,6 +58,10 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
   load       Overloads this machine with groups, clients, busy processes and builds, and kills primaries, for 300 s (--seconds) per
              profile. Prints unnecessary switches, servers killed by agents, leader changes and groups that stayed down, and the same
              for two groups under Redis Sentinel. Exits with 1 if a group stayed down, or if any of these occur with the profile normal.
+  crash-rejoin
+             Crashes MySQL primaries N times (default 200) under DML, DDL, XA and log rotation, also during the truncation of the
+             binary log and during recovery. Prints how and when each rejoined. Exits with 1 if the members' data then differs.
+             Every 25 crashes use a new group and the next seed.
   redis-cluster
              Kills a primary of a new Redis Cluster with the default node timeout, N times (default 3) without the arbiter and N times
              with it. Prints the write outages of JedisCluster and Lettuce, and the ratio of their medians.
@@ -168,6 +173,13 @@ case $command in
     "$home/scripts/install-servers.sh" mysql mariadb redis bind >&2
     build
     run_java benchmarks org.haarbiter.bench.LoadBench "$@"
+    ;;
+  crash-rejoin)
+    need_build_tools
+    "$home/scripts/install-servers.sh" mysql bind >&2
+    [[ " $* " != *" --mysql"* ]] || "$home/scripts/install-servers.sh" mysql-8 >&2
+    build
+    run_java benchmarks org.haarbiter.bench.CrashRejoinBench "$@"
     ;;
   redis-cluster)
     need_build_tools

@@ -1,0 +1,46 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import org.haarbiter.testkit.ServerBinaries;
+import org.haarbiter.testkit.cluster.CommandOutput;
+import org.haarbiter.testkit.cluster.CrashRejoinScenario;
+import org.haarbiter.testkit.cluster.CrashRejoinScenario.Outcome;
+import org.haarbiter.testkit.cluster.CrashRejoinScenario.Result;
+import org.haarbiter.testkit.cluster.CrashRejoinScenario.Variant;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The scenario compares the members' data after each crash. */
+@Tag("servers")
+class CrashRejoinIT {
+    @Test
+    void preparedTailIsRemovedAndCommittedTailIsRebuilt(@TempDir Path workDir) throws Exception {
+        try (CrashRejoinScenario scenario = new CrashRejoinScenario(workDir, ServerBinaries.mysql(), 1)) {
+            Result prepared = scenario.crash(Variant.REBOOT);
+            // Sometimes a replica has received all waiting transactions.
+            for (int retry = 0; retry < 5 && prepared.outcome() == Outcome.UNCHANGED; retry++) {
+                prepared = scenario.crash(Variant.REBOOT);
+            }
+            assertThat(prepared.outcome()).isEqualTo(Outcome.TRUNCATED);
+            assertThat(prepared.evidence()).contains("saved in " + prepared.savedTail());
+            assertThat(decode(prepared.savedTail())).contains("GTID_NEXT");
+
+            Result committed = scenario.crash(Variant.COMMITTED_TAIL);
+            assertThat(committed.outcome()).isEqualTo(Outcome.REBUILT);
+            assertThat(committed.evidence()).contains("saved in " + committed.savedTail());
+            assertThat(decode(committed.savedTail()))
+                    .as("the log was truncated")
+                    .contains("@1=-2");
+        }
+    }
+
+    private static String decode(String binlog) throws Exception {
+        Path program = ServerBinaries.mysql().path().resolveSibling("mysqlbinlog");
+        CommandOutput output = CommandOutput.run(new ProcessBuilder(program.toString(), "--no-defaults", "-v", binlog));
+        assertThat(output.exitCode()).as(output.combined()).isZero();
+        return output.combined();
+    }
+}
