@@ -10,7 +10,9 @@ defaults:                           # optional; apply to all groups in this file
   catch-up-timeout-millis: 5000     # how long a failover waits for a preferred replica that is behind
 
 groups:                             # by name; they must be adopted. Unlisted groups are not changed
-  members-0001: {priority: 1}
+  members-0001:
+    priority: 1
+    rebuild: automatic              # who rebuilds a diverged member: manual | automatic (docs/how-to/rebuild-member.md)
   sessions:
     durability: bounded             # needs one of the two limits; 0 for none
     max-lag-millis: 10000           # a replica is not promoted automatically if it is further behind than this time,

@@ -36,6 +36,10 @@ durability: lossless                # lossless | bounded | available; for newly 
 #   on-no-sync-replica: degrade     # with no replica attached: degrade (writes resume after sync-replica-timeout-millis) | wait (rejected)
 # elasticsearch:                    # groups of clusters, fed by a message stream
 #   durability: lossless            # a cluster is promoted only after it has applied the whole stream
+# rebuild:                          # automatic rebuilds of MySQL and MariaDB members (docs/how-to/rebuild-member.md)
+#   policy: manual                  # manual | automatic; for newly adopted groups
+#   max-concurrent: 4               # in the whole fleet
+#   max-mib-per-second: 200         # of all of them together; 0 for no limit
 # on-quorum-loss: peer-lease        # fence: without masters, primaries reject writes once their leases expire
 # drain-timeout-millis: 5000        # how long a switchover may block writes
 

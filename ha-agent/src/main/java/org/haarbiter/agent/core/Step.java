@@ -117,8 +117,9 @@ public sealed interface Step {
      * @param primaryPosition the primary's position; this server's transactions beyond it are errant
      * @param exportErrant true if the server may have errant transactions; false if an interrupted rebuild has already
      *     replaced its data
+     * @param maxMibPerSecond the bandwidth limit of the transfer; 0 for none
      */
-    record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant) implements Step {
+    record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant, int maxMibPerSecond) implements Step {
         @Override
         public Kind kind() {
             return Kind.REBUILD;

@@ -658,6 +658,8 @@ public final class AgentLoop implements AutoCloseable {
     }
 
     private void rebuild(Step.Rebuild step) throws EngineException {
+        // The leader counts a rebuild as running while this is reported.
+        rebuildProgress = "Rebuilding from " + step.donor() + ".";
         try {
             if (step.exportErrant()) {
                 rebuildProgress = "Rebuilding from " + step.donor() + ": saving errant transactions.";
@@ -673,7 +675,7 @@ public final class AgentLoop implements AutoCloseable {
                 }
             }
             engine.rebuild(
-                    step.donor(),
+                    step.donor(), step.maxMibPerSecond(),
                     (stage, done, total) -> rebuildProgress = "Rebuilding from " + step.donor() + ": " + stage + ", "
                             + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB.",
                     REBUILD_TIMEOUT);

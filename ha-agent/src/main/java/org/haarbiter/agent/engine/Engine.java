@@ -212,6 +212,16 @@ public interface Engine extends AutoCloseable {
     void rebuild(HostPort donor, ProgressListener progress, Duration timeout) throws EngineException;
 
     /**
+     * As {@link #rebuild(HostPort, ProgressListener, Duration)}, with a bandwidth limit. The leader sets a limit only for
+     * MySQL and MariaDB; other engines ignore it.
+     *
+     * @param maxMibPerSecond the limit of the transfer, in MiB/s; 0 for none
+     */
+    default void rebuild(HostPort donor, int maxMibPerSecond, ProgressListener progress, Duration timeout) throws EngineException {
+        rebuild(donor, progress, timeout);
+    }
+
+    /**
      * Checks whether the local server could replicate from the given server. Connects and logs in with the local
      * replication settings, but transfers no data. Called on a dedicated thread. A fenced or starting server passes.
      *

@@ -47,7 +47,9 @@ final class GroupFile {
         KILL
     }
 
-    private enum SitePolicy {
+    private enum Rebuild { MANUAL, AUTOMATIC }
+
+private enum SitePolicy {
         ANY,
         PREFER_SAME,
         SAME_ONLY
@@ -105,6 +107,7 @@ final class GroupFile {
         putIfNotNull(group, "on-no-sync-replica", policy.onNoSyncReplica());
         putIfNotNull(group, "priority", policy.priority());
         putIfNotNull(group, "drills", policy.drills());
+putIfNotNull(group, "rebuild", policy.rebuild());
         putIfNotNull(group, "site-policy", policy.sitePolicy());
         putIfNotNull(group, "catch-up-timeout-millis", policy.catchUpTimeoutMillis());
         Map<String, Object> members = new LinkedHashMap<>();
@@ -182,7 +185,7 @@ final class GroupFile {
                         ? Long.valueOf(
                                 section.longAt("catch-up-timeout-millis", 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS))
                         : defaults.catchUpTimeoutMillis(),
-                priorities);
+                priorities, section.has("rebuild") ? kebab(section.oneOf("rebuild", Rebuild.class)) : defaults.rebuild());
     }
 
     private static SortedMap<String, Long> priorities(SettingsSection group) {

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  *     disables the catch-up
  * @param promotionPriorities by member: 1 (promoted first) to 9999, or 0 for never. 100 restores the default. Omitted
  *     members are left unchanged
+ * @param rebuild who rebuilds a member that has diverged or is missing purged transactions: {@code manual} or
+ *     {@code automatic}
  */
 public record PolicyPatch(
         @Nullable String durability,
@@ -29,7 +31,7 @@ public record PolicyPatch(
         @Nullable String drills,
         @Nullable String sitePolicy,
         @Nullable Long catchUpTimeoutMillis,
-        @Nullable SortedMap<String, Long> promotionPriorities) {
+        @Nullable SortedMap<String, Long> promotionPriorities, @Nullable String rebuild) {
 
     /** The promotion priority of a member that has none configured; the same as Redis's default replica-priority. */
     public static final long DEFAULT_PROMOTION_PRIORITY = 100;
@@ -41,5 +43,5 @@ public record PolicyPatch(
     public static final long MAX_CATCH_UP_TIMEOUT_MILLIS = 600_000;
 
     /** Changes nothing. */
-    public static final PolicyPatch NONE = new PolicyPatch(null, null, null, null, null, null, null, null, null);
+    public static final PolicyPatch NONE = new PolicyPatch(null, null, null, null, null, null, null, null, null, null);
 }

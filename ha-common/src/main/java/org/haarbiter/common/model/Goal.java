@@ -32,6 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param stamp the latest decision that this goal is based on; {@link EpochStamp#NONE} if the group is not adopted
  * @param task the work on the server's settings; null unless an adoption or a release is planned or in progress
  * @param released true if the agent must stop enforcing its role and forget the adoption; only with {@link TargetRole#OBSERVE}
+ * @param rebuildMibPerSecond the bandwidth limit of a {@link TargetRole#REBUILT} member's transfer, in MiB/s; 0 for none
  */
 public record Goal(
         long term,
@@ -48,7 +49,7 @@ public record Goal(
         SortedMap<String, HostPort> otherMembers,
         EpochStamp stamp,
         @Nullable PreparationTask task,
-        boolean released) {
+        boolean released, int rebuildMibPerSecond) {
 
     /** Copies the members. */
     public Goal {
@@ -81,9 +82,7 @@ public record Goal(
                 peers,
                 reason,
                 Collections.emptySortedMap(),
-                EpochStamp.NONE,
-                null,
-                false);
+                EpochStamp.NONE, null, false, 0);
     }
 
     /** A copy with these other members. */
@@ -102,8 +101,7 @@ public record Goal(
                 reason,
                 members,
                 stamp,
-                task,
-                released);
+                task, released, rebuildMibPerSecond);
     }
 
     /** A copy with this stamp. */
@@ -122,8 +120,7 @@ public record Goal(
                 reason,
                 otherMembers,
                 newStamp,
-                task,
-                released);
+                task, released, rebuildMibPerSecond);
     }
 
     /** A copy with this primary position. */
@@ -142,8 +139,7 @@ public record Goal(
                 reason,
                 otherMembers,
                 stamp,
-                task,
-                released);
+                task, released, rebuildMibPerSecond);
     }
 
     /** True if the two differ at most in the primary's position. */
@@ -161,7 +157,7 @@ public record Goal(
                 && Objects.equals(otherMembers, other.otherMembers)
                 && stamp.equals(other.stamp)
                 && Objects.equals(task, other.task)
-                && released == other.released;
+                && released == other.released && rebuildMibPerSecond == other.rebuildMibPerSecond;
     }
 
     /**
@@ -188,8 +184,7 @@ public record Goal(
                 reason,
                 otherMembers,
                 stamp,
-                newTask,
-                released);
+                newTask, released, rebuildMibPerSecond);
     }
 
     /** A copy with this target position. */
@@ -208,8 +203,12 @@ public record Goal(
                 reason,
                 otherMembers,
                 stamp,
-                task,
-                released);
+                task, released, rebuildMibPerSecond);
+    }
+
+    /** A copy with this {@link #rebuildMibPerSecond}. */
+    public Goal withRebuildLimit(int mibPerSecond) {
+        return new Goal(term, epoch, role, source, targetPosition, leaseMillis, requiredAcks, sendsAcks, primaryPosition, peers, reason, otherMembers, stamp, task, released, mibPerSecond);
     }
 
     /** The goal of a member whose group was released at this epoch. */
@@ -228,7 +227,6 @@ public record Goal(
                 "the group is released",
                 Collections.emptySortedMap(),
                 EpochStamp.NONE,
-                task,
-                true);
+                task, true, 0);
     }
 }

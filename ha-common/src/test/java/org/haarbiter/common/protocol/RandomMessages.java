@@ -172,7 +172,7 @@ public final class RandomMessages {
                 addresses(),
                 stamp(),
                 random.nextBoolean() ? null : task(),
-                random.nextBoolean());
+                random.nextBoolean(), random.nextInt(1_000));
     }
 
     private EpochStamp stamp() {

@@ -242,7 +242,7 @@ final class GroupViewBuilder {
                         Views.label(policy.drills()),
                         policy.promotion().sitePolicy().label(),
                         policy.promotion().catchUpTimeoutMillis(),
-                        policy.promotion().priorities()),
+                        policy.promotion().priorities(), Views.label(policy.rebuild())),
                 classes);
     }
 

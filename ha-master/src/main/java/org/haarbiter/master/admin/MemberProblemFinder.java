@@ -1,5 +1,9 @@
 package org.haarbiter.master.admin;
 
+import org.haarbiter.master.core.rules.RebuildRules;
+import org.haarbiter.master.core.state.AutoRebuild;
+import java.time.Instant;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -32,7 +36,10 @@ final class MemberProblemFinder {
      */
     static final long HIGH_LAG_MILLIS = 10_000;
 
-    private static final String DISK_FULL_REMEDY = "Free space on its full disk first.";
+    /** With this many failures, retries are unlikely to help, and an operator is alerted. */
+private static final int CRITICAL_REBUILD_FAILURES = 3;
+
+private static final String DISK_FULL_REMEDY = "Free space on its full disk first.";
 
     private final ObservedGroup observed;
     private final String name;
@@ -62,7 +69,12 @@ final class MemberProblemFinder {
         ReceivedReport lastReport = reports.get(member);
         List<Problem> found =
                 lastReport == null ? findWithoutReport(member, role) : findInReport(member, recorded, role, lastReport);
-        boolean onlyObserved = AdoptionRule.isObserved(snapshot);
+        AutoRebuild rebuild = recorded == null ? null : recorded.autoRebuild();
+if (rebuild != null && rebuild.failures() > 0) {
+found = new ArrayList<>(found);
+found.add(rebuildFailedProblem(member, rebuild));
+}
+boolean onlyObserved = AdoptionRule.isObserved(snapshot);
         return Views.worstFirst(found.stream()
                 .map(problem -> onlyObserved ? forObservedGroup(problem, lastReport) : problem)
                 .map(problem -> problem.withSubject(member))
@@ -445,18 +457,42 @@ final class MemberProblemFinder {
         }
         String message =
                 "The member has errant " + report.positionKind().unit() + " that " + primary + " lacks: " + extra + ".";
-        return report.positionKind().resyncsAutomatically()
-                        && adoptedGroup.members().containsKey(report.member())
+        return report.positionKind().resyncsAutomatically() && adoptedGroup.policy().rebuild() == RebuildPolicy.AUTOMATIC && adoptedGroup.members().containsKey(report.member())
                 ? Problem.warning(
                         ProblemCode.ERRANT_TRANSACTIONS,
                         message + " Its agent saves its data and then starts a full resync.",
                         "")
-                : Remedy.run("To save them and rebuild the member", "rebuild " + name + " " + report.member())
+                : rebuildRemedy("To save them and rebuild the member", report.member())
                         .problem(ProblemCode.ERRANT_TRANSACTIONS, Severity.WARNING, message + " It stays fenced.");
     }
 
-    private Problem purgedProblem(String primary, String member) {
-        return Remedy.run("To rebuild the member", "rebuild " + name + " " + member)
+    /** The remedy for a member that needs a rebuild, which depends on the group's policy. */
+    private Remedy rebuildRemedy(String purpose, String member) {
+        Remedy manual = Remedy.run(purpose, "rebuild " + name + " " + member);
+        Member recorded = group == null ? null : group.members().get(member);
+        if (group == null || recorded == null || !group.positionKind().gtidBased()) {
+            return manual;
+        }
+        String operatorReason = RebuildRules.operatorReason(snapshot, recorded);
+        if (!RebuildRules.isEnabled(group)) {
+            String hint = " To have such members rebuilt automatically, run 'hactl group set " + name + " --rebuild automatic --reason ...'.";
+            return operatorReason != null || recorded.donor() != null ? manual : new Remedy(manual.text() + hint, manual.command());
+        }
+        return operatorReason != null && recorded.donor() == null
+                ? manual.precededBy("It is not rebuilt automatically: " + operatorReason)
+                : new Remedy("The rebuild policy is automatic. If no rebuild starts, see the rule MEMBER_REBUILD in 'hactl why " + name + "'.", "");
+    }
+
+    private Problem rebuildFailedProblem(String member, AutoRebuild rebuild) {
+        return Remedy.run("To retry without waiting for the backoff", "rebuild " + name + " " + member)
+                .precededBy("Fix the cause.")
+                .problem(
+                        ProblemCode.REBUILD_FAILED,
+                        rebuild.failures() >= CRITICAL_REBUILD_FAILURES ? Severity.CRITICAL : Severity.WARNING,
+                        Problem.withPeriod(rebuild.failures() + " automatic rebuild(s) failed, the last at " + Instant.ofEpochSecond(rebuild.failedAtMillis() / 1_000) + ": " + rebuild.lastFailure()));
+    }
+
+    private Problem purgedProblem(String primary, String member) { return rebuildRemedy("To rebuild the member", member)
                 .problem(
                         ProblemCode.TRANSACTIONS_PURGED,
                         Severity.WARNING,

@@ -1,5 +1,7 @@
 package org.haarbiter.master.daemon;
 
+import org.haarbiter.master.core.observed.RebuildLimits;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -131,6 +133,7 @@ public record MasterSettings(
      * @param adoptionDelayMillis how long an unambiguous topology must be stable before it is adopted
      * @param massFailure the limits that apply when many groups lose their primaries at once
      * @param cooldown how long a group waits after an automatic failover before the next one
+     * @param rebuilds the limits on automatic rebuilds
      */
     public record DecisionSettings(
             DefaultPolicies policies,
@@ -139,7 +142,7 @@ public record MasterSettings(
             int drainTimeoutMillis,
             int adoptionDelayMillis,
             MassFailureSettings massFailure,
-            FailoverCooldown cooldown) {}
+            FailoverCooldown cooldown, RebuildLimits rebuilds) {}
 
     /**
      * The authentication and authorization settings.
@@ -306,7 +309,8 @@ public record MasterSettings(
                 "must be 1, 3 or 5 to bootstrap an arbiter cluster; a master that is added to one needs 'join: true'");
         Timing timing = Timing.read(root.section("timing"));
         SettingsSection dns = root.section("dns");
-        SettingsSection tls = root.section("tls");
+        SettingsSection rebuild = root.section("rebuild");
+SettingsSection tls = root.section("tls");
         SettingsSection access = root.section("access");
         root.check(
                 !tls.isPresent() || access.isPresent(),
@@ -331,13 +335,13 @@ public record MasterSettings(
                         backups(root.section("backup"), dataDirectory)),
                 timing,
                 new DecisionSettings(
-                        policies(root, timing),
+                        policies(root, timing, rebuild.oneOf("policy", RebuildPolicy.MANUAL)),
                         root.intAt("sync-replica-timeout-millis", 10_000, timing.heartbeatTimeoutMillis(), 86_400_000),
                         root.oneOf("on-quorum-loss", QuorumLossPolicy.PEER_LEASE),
                         root.intAt("drain-timeout-millis", 5_000, 100, 600_000),
                         root.intAt("adoption-delay-millis", 2 * timing.heartbeatTimeoutMillis(), 100, 600_000),
                         massFailure(root.section("mass-failure"), timing),
-                        cooldown(root.section("failover-cooldown"))),
+                        cooldown(root.section("failover-cooldown")), rebuilds(rebuild)),
                 dns.isPresent() ? dns(dns) : null,
                 new Security(
                         sentinelCredentials(root),
@@ -492,7 +496,20 @@ public record MasterSettings(
                 section.intAt("reset-after-millis", FailoverCooldown.DEFAULTS.resetAfterMillis(), 1_000, 604_800_000));
     }
 
-    private static DefaultPolicies policies(SettingsSection root, Timing timing) {
+    private static RebuildLimits rebuilds(SettingsSection section) {
+        RebuildLimits defaults = RebuildLimits.DEFAULTS;
+        int slots = section.intAt("max-concurrent", defaults.maxConcurrent(), 1, 10_000);
+        int bandwidth = section.intAt("max-mib-per-second", defaults.maxMibPerSecond(), 0, 1_000_000);
+        section.check(bandwidth == 0 || bandwidth >= slots, "max-mib-per-second", bandwidth,
+                "must be at least " + slots + " (1 for each of max-concurrent), or 0 for no limit");
+        // An agent waits 30 s between two rebuilds.
+        int initialMillis = section.intAt("initial-backoff-millis", defaults.initialBackoffMillis(), 30_000, 86_400_000);
+        int maxMillis = section.intAt("max-backoff-millis", Math.max(initialMillis, defaults.maxBackoffMillis()), 30_000, 604_800_000);
+        section.check(maxMillis >= initialMillis, "max-backoff-millis", maxMillis, "must be at least initial-backoff-millis, " + initialMillis);
+        return new RebuildLimits(slots, bandwidth, initialMillis, maxMillis);
+    }
+
+    private static DefaultPolicies policies(SettingsSection root, Timing timing, RebuildPolicy rebuild) {
         Policy defaults = policy(root, timing, Policy.LOSSLESS);
         SettingsSection redis = root.section("redis");
         long minLagMillis = Timeouts.minLagLimitMillis(
@@ -518,7 +535,7 @@ public record MasterSettings(
                         PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS),
                 PromotionPolicy.DEFAULT.priorities());
         return new DefaultPolicies(
-                defaults.withPromotion(promotion),
+                defaults.withPromotion(promotion).withRebuild(rebuild),
                 (problem == null ? asynchronous : fallback).withPromotion(promotion),
                 policy(root.section("elasticsearch"), timing, Policy.LOSSLESS).withPromotion(promotion),
                 root.oneOf("adoption", AdoptionMode.MANUAL));

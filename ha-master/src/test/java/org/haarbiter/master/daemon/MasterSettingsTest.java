@@ -3,6 +3,7 @@ package org.haarbiter.master.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,6 +73,14 @@ class MasterSettingsTest {
                 .hasMessageContaining("for Logs (must begin with http:// or https://");
         assertThatThrownBy(() -> read(MASTERS, "m1", "console: {links: {Logs: \"https://logs/{host}\"}}"))
                 .hasMessageContaining("may contain {group}, {member} and {site}");
+    }
+
+    @Test
+    void rebuildBandwidthIsDividedBetweenSlots() throws IOException {
+        MasterSettings.DecisionSettings decisions = read(MASTERS, "m1", "rebuild: {policy: automatic, max-concurrent: 3, max-mib-per-second: 100}").decisions();
+        assertThat(decisions.policies().semiSync().rebuild()).isEqualTo(RebuildPolicy.AUTOMATIC);
+        assertThat(decisions.rebuilds().slotMibPerSecond()).isEqualTo(33);
+        assertThatThrownBy(() -> read(MASTERS, "m1", "rebuild: {max-mib-per-second: 3}")).hasMessageContaining("must be at least 4");
     }
 
     @Test

@@ -86,7 +86,7 @@ final class MasterScenario {
             "config, leader, step-down, partition, peer-report, steady, heartbeat, send, deliver, converge, wait, stall,"
                     + " commit, fail, replay, dns-verified, sources, promote, switchover, failover, rebuild, remove, demote, pause,"
                     + " resume, policy, ack, adopt, release, hand-over, take-over, delete, register, schedule, confirm, unschedule, fence,"
-                    + " unfence, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
+                    + " unfence, rebuilds, drills, drill, traffic-class, hook, site, downtime, why, show, outage, restart,"
                     + " restart-without-log, apply, backup, restore, dns-repair, truncation, problems, dns, resolved";
 
     private static final MasterInfo MASTER_INFO = masterInfo(List.of());
@@ -228,7 +228,8 @@ final class MasterScenario {
                         requireLeader(line),
                         new AdminCommand.Unfence(GROUP, line.argument(0, "member"), "ann", "it has a new disk"));
             case "prefer" -> submit(requireLeader(line), promotionCommand(line));
-            case "drills" -> {
+            case "rebuilds" -> submit(requireLeader(line), new AdminCommand.SetPolicy(GROUP, new PolicyPatch(null, null, null, null, null, null, null, null, null, line.argument(0, "rebuild policy")), "ann", "unattended repair"));
+case "drills" -> {
                 line.requireAtMost(1);
                 DrillPolicy drills = line.oneOf(DrillPolicy.class, line.argument(0, "drill policy"), "drill policy");
                 submit(
@@ -244,7 +245,7 @@ final class MasterScenario {
                                         drills.name().toLowerCase(Locale.ROOT),
                                         null,
                                         null,
-                                        null),
+                                        null, null),
                                 "ann",
                                 "failover testing"));
             }
@@ -677,7 +678,7 @@ final class MasterScenario {
                                 null,
                                 null,
                                 null,
-                                null),
+                                null, null),
                         "ann",
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
@@ -720,7 +721,7 @@ final class MasterScenario {
         return new AdminCommand.RegisterGroup(
                 GROUP,
                 new GroupRegistration("mysql", "mysql_gtid", members),
-                new PolicyPatch(durability, null, null, null, null, null, null, null, null),
+                new PolicyPatch(durability, null, null, null, null, null, null, null, null, null),
                 "ann",
                 "migration");
     }
@@ -737,7 +738,7 @@ final class MasterScenario {
                 default -> priorities.put(pair[0], (long) line.number(pair[1], "priority"));
             }
         }
-        PolicyPatch patch = new PolicyPatch(null, null, null, null, null, null, sitePolicy, timeout, priorities);
+        PolicyPatch patch = new PolicyPatch(null, null, null, null, null, null, sitePolicy, timeout, priorities, null);
         return new AdminCommand.SetPolicy(GROUP, patch, "ann", "latency");
     }
 
@@ -1078,7 +1079,7 @@ final class MasterScenario {
         PreparationTask task = goal.task();
         return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
                 + (goal.source() == null ? "" : ", source " + goal.source().host())
-                + (goal.sendsAcks() ? ", sends acks" : "")
+                + (goal.sendsAcks() ? ", sends acks" : "") + (goal.rebuildMibPerSecond() == 0 ? "" : ", " + goal.rebuildMibPerSecond() + " MiB/s")
                 + (goal.targetPosition().isEmpty() ? "" : ", up to " + goal.targetPosition())
                 + (goal.leaseMillis() == 0
                         ? ""

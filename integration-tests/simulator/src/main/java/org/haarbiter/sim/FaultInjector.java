@@ -935,7 +935,7 @@ final class FaultInjector {
                         null,
                         null,
                         null,
-                        null),
+                        null, null),
                 "operator",
                 "test"));
     }

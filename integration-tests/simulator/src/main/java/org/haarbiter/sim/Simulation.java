@@ -1,5 +1,6 @@
 package org.haarbiter.sim;
 
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -103,15 +104,16 @@ public final class Simulation {
         }
         boolean mysql = random.percent(65);
         SeededRandom engineRandom = random.split("engine");
-        boolean redis = engineRandom.percent(12);
+        boolean rebuilds = seed >= RebuildFaults.FIRST_SEED;
+boolean redis = engineRandom.percent(12) && !rebuilds;
         Policy randomPolicy = randomPolicy(random);
         // Only CatchUpFaults enables the catch-up, so that changes to it do not affect the other seeds.
         Policy policy = (redis ? randomAsyncPolicy(engineRandom) : randomPolicy)
-                .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>()));
+                .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>())).withRebuild(rebuilds ? RebuildPolicy.AUTOMATIC : RebuildPolicy.MANUAL);
         boolean lossless = policy.durability() == Durability.LOSSLESS;
         int members = 2 + random.nextInt(4);
         SeededRandom groupsRandom = random.split("mass");
-        int groups = fleetSize > 0 ? fleetSize : groupsRandom.percent(8) ? 2 + groupsRandom.nextInt(4) : 1;
+        int groups = fleetSize > 0 ? fleetSize : groupsRandom.percent(rebuilds ? 50 : 8) ? 2 + groupsRandom.nextInt(4) : 1;
         int initialAcks = random.percent(60) ? -1 : lossless ? random.nextInt(2) : 0;
         World world = new World(
                 new World.Config(
@@ -168,7 +170,7 @@ public final class Simulation {
                     random.percent(40) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                     Policy.DEFAULT_PRIORITY,
                     DrillPolicy.KILL,
-                    PromotionPolicy.DEFAULT);
+                    PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
         }
         return random.percent(50)
                 ? Policy.AVAILABLE
@@ -179,7 +181,7 @@ public final class Simulation {
                         NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
-                        PromotionPolicy.DEFAULT);
+                        PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
     }
 
     private static Policy randomAsyncPolicy(SeededRandom random) {
@@ -192,7 +194,7 @@ public final class Simulation {
                         random.percent(70) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
-                        PromotionPolicy.DEFAULT);
+                        PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
     }
 
     private static void runPhases(long seed, World world, SeededRandom random, boolean massFailure) {
@@ -218,7 +220,8 @@ public final class Simulation {
         if (ExtraFaults.CATCH_UP.injectedBy(seed)) {
             new CatchUpFaults(world, faults, random.split("catch-up-faults")).start();
         }
-        if (massFailure) {
+        if (world.rebuildsAutomatically()) { new RebuildFaults(world, faults, random.split("rebuild-faults")).start(); }
+if (massFailure) {
             faults.injectMassFailure(faultsEndNanos);
         }
         world.start();
@@ -292,7 +295,8 @@ public final class Simulation {
             if (server == primary) {
                 // The server may have been promoted although it had diverged from an earlier primary.
                 server.diverged = false;
-            } else if (server.diverged) {
+            } else if (RebuildFaults.isLeftToLeader(world, committed, member)) { world.count("rebuild-left-to-leader");
+} else if (server.diverged) {
                 world.count("reprovisioned-diverged");
                 server.provision(primary);
             } else if (member.status() == MembershipStatus.OUT_OF_SYNC

@@ -1,5 +1,6 @@
 package org.haarbiter.sim;
 
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -107,7 +108,7 @@ final class World {
                         : MassFailureSettings.defaults(500),
                 multiGroup ? new FailoverCooldown(300, 1_500, 4_000) : FailoverCooldown.NONE,
                 10_000,
-                HookTimeouts.NONE);
+                HookTimeouts.NONE, RebuildFaults.LIMITS);
         this.invariants = new InvariantChecker(this);
         this.dns = new SimDns(this, random.split("dns"));
         this.recoveryRandom = random.split("recovery");
@@ -195,7 +196,10 @@ final class World {
         });
     }
 
-    long timestampMillis() {
+    /** True in the seeds of {@link RebuildFaults}. */
+boolean rebuildsAutomatically() { return config.policy().rebuild() == RebuildPolicy.AUTOMATIC; }
+
+long timestampMillis() {
         return 1_700_000_000_000L + eventQueue.now() / 1_000_000;
     }
 

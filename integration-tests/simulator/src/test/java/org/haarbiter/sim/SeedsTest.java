@@ -23,6 +23,11 @@ class SeedsTest {
     }
 
     @Test
+    void automaticRebuildsKeepInvariantsAndRestoreRedundancy() throws InterruptedException {
+        assertThat(SimulatorMain.runSeeds(RebuildFaults.FIRST_SEED, 1, SEEDS / 10, 0, System.out)).isTrue();
+    }
+
+    @Test
     void massFailuresAndGroupMovesKeepInvariants() throws InterruptedException {
         assertThat(SimulatorMain.runSeeds(1, 1, SEEDS / 20, 3, System.out))
                 .as("small fleets")

@@ -1,5 +1,6 @@
 package org.haarbiter.inprocess;
 
+import org.haarbiter.master.core.observed.RebuildLimits;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -137,7 +138,7 @@ final class MemoryArbiter implements AutoCloseable {
                         5_000,
                         2 * timing.heartbeatTimeoutMillis(),
                         MassFailureSettings.defaults(timing.heartbeatTimeoutMillis()),
-                        FailoverCooldown.NONE),
+                        FailoverCooldown.NONE, RebuildLimits.DEFAULTS),
                 new MasterSettings.Dns(
                         "{group}-rw",
                         "{group}-ro",

@@ -114,7 +114,7 @@ public final class ChangeCommands {
                 CommandArguments.label(to.drills()),
                 CommandArguments.label(to.promotion().sitePolicy()),
                 to.promotion().catchUpTimeoutMillis(),
-                priorities);
+                priorities, CommandArguments.label(to.rebuild()));
     }
 
     /** Rejects an undo for which {@link #resolve} has no command. */

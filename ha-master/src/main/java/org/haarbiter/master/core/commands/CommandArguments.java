@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.commands;
 
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
@@ -42,7 +43,7 @@ public final class CommandArguments {
             @Nullable Durability durability,
             @Nullable NoSyncReplicaPolicy onNoSyncReplica,
             @Nullable DrillPolicy drills,
-            @Nullable SitePolicy sitePolicy) {}
+            @Nullable SitePolicy sitePolicy, @Nullable RebuildPolicy rebuild) {}
 
     static PolicyModes policyModes(PolicyPatch patch) {
         checkRange("catchUpTimeoutMillis", patch.catchUpTimeoutMillis(), PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS);
@@ -56,7 +57,7 @@ public final class CommandArguments {
                 parseOptionalEnum("durability", patch.durability(), Durability.values()),
                 parseOptionalEnum("onNoSyncReplica", patch.onNoSyncReplica(), NoSyncReplicaPolicy.values()),
                 parseOptionalEnum("drills", patch.drills(), DrillPolicy.values()),
-                parseOptionalEnum("sitePolicy", patch.sitePolicy(), SitePolicy.values()));
+                parseOptionalEnum("sitePolicy", patch.sitePolicy(), SitePolicy.values()), parseOptionalEnum("rebuild", patch.rebuild(), RebuildPolicy.values()));
     }
 
     private static void checkRange(String field, @Nullable Long value, long max) {

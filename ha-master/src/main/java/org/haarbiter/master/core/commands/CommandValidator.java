@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.commands;
 
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedSet;
@@ -183,7 +184,9 @@ public final class CommandValidator {
                 patch.maxLagTransactions() == null ? before.maxLagTransactions() : patch.maxLagTransactions();
         long priority = patch.priority() == null ? before.priority() : patch.priority();
         DrillPolicy drills = modes.drills() == null ? before.drills() : modes.drills();
-        String problem = Policy.problem(durability, maxLagMillis, maxLagTransactions, priority);
+        RebuildPolicy rebuild = modes.rebuild() == null ? before.rebuild() : modes.rebuild();
+String problem = Policy.problem(durability, maxLagMillis, maxLagTransactions, priority);
+if (problem == null) { problem = rebuild.problem(kind); }
         if (problem == null && drills == DrillPolicy.KILL && kind.streamed()) {
             problem =
                     "drills: kill is not supported for clustered members, which survive the loss of a node (must be none or switchover)";
@@ -204,7 +207,7 @@ public final class CommandValidator {
                         modes.onNoSyncReplica() == null ? before.onNoSyncReplica() : modes.onNoSyncReplica(),
                         (int) priority,
                         drills,
-                        applyPromotionChange(before.promotion(), patch, modes.sitePolicy())),
+                        applyPromotionChange(before.promotion(), patch, modes.sitePolicy()), rebuild),
                 "");
     }
 

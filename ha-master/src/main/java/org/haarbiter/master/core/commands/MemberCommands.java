@@ -304,7 +304,7 @@ final class MemberCommands {
                         group.epoch(),
                         command.member(),
                         newMember,
-                        donor,
+                        donor, null,
                         command.actor(),
                         command.reason(),
                         errantTransactions(snapshot, group, lastReport),

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.observed;
 
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
@@ -60,11 +61,11 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
                     asynchronous.onNoSyncReplica(),
                     asynchronous.priority(),
                     asynchronous.drills(),
-                    asynchronous.promotion());
+                    asynchronous.promotion(), RebuildPolicy.defaultFor(kind));
         }
         if (kind.streamed()) {
-            return streamed;
+            return streamed.withRebuild(RebuildPolicy.defaultFor(kind));
         }
-        return kind.maxRequiredAcks() == 0 ? asynchronous : semiSync;
+        return kind.maxRequiredAcks() == 0 ? asynchronous.withRebuild(RebuildPolicy.defaultFor(kind)) : semiSync;
     }
 }

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param cooldown the wait between two automatic failovers of a group
  * @param readMaxLagMillis the maximum lag of a replica that serves reads
  * @param hooks how long switches wait for hooks
+ * @param rebuilds the limits on automatic rebuilds
  */
 public record Timeouts(
         int heartbeatTimeoutMillis,
@@ -29,7 +30,12 @@ public record Timeouts(
         MassFailureSettings massFailure,
         FailoverCooldown cooldown,
         int readMaxLagMillis,
-        HookTimeouts hooks) {
+        HookTimeouts hooks, RebuildLimits rebuilds) {
+
+    /** Uses the default limits on automatic rebuilds. */
+    public Timeouts(int heartbeatTimeoutMillis, int leaseMillis, int maxClockDriftPerMille, int replicaWaitMillis, Waits waits, DefaultPolicies policies, QuorumLossPolicy onQuorumLoss, MassFailureSettings massFailure, FailoverCooldown cooldown, int readMaxLagMillis, HookTimeouts hooks) {
+        this(heartbeatTimeoutMillis, leaseMillis, maxClockDriftPerMille, replicaWaitMillis, waits, policies, onQuorumLoss, massFailure, cooldown, readMaxLagMillis, hooks, RebuildLimits.DEFAULTS);
+    }
     /**
      * Timeouts and delays of individual steps.
      *
@@ -53,7 +59,7 @@ public record Timeouts(
                 massFailure,
                 cooldown,
                 readMaxLagMillis,
-                hooks);
+                hooks, rebuilds);
     }
 
     /** The lowest possible limit on a candidate's lag, in ms. */

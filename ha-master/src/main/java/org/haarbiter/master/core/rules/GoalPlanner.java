@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import org.haarbiter.master.core.state.AutoRebuild;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -159,6 +160,7 @@ public final class GoalPlanner {
         ReceivedReport primary = reports.get(group.primary());
         Member donor = activeDonor(group, member, reports);
         if (donor != null && primary != null) {
+AutoRebuild automatic = member.autoRebuild();
             return new Goal(
                     term,
                     group.epoch(),
@@ -170,7 +172,7 @@ public final class GoalPlanner {
                     false,
                     primary.report().received(),
                     PeerList.NONE,
-                    "it is being rebuilt from " + donor.name());
+                    "it is being rebuilt from " + donor.name()).withRebuildLimit(automatic == null ? 0 : automatic.maxMibPerSecond());
         }
         OperatorOverrides.Fenced fenceOverride =
                 group.maintenance().overrides().fenced().get(member.name());
@@ -420,7 +422,13 @@ public final class GoalPlanner {
         if (desired == null || member.status() != MembershipStatus.OUT_OF_SYNC) {
             return null;
         }
-        List<Member> donors = donorsFor(member.name(), group, reports);
+        AutoRebuild automatic = member.autoRebuild();
+if (automatic != null) {
+// The rule that starts an attempt has checked this donor at this epoch, and no other.
+Member donor = group.members().get(desired);
+return automatic.stage() == AutoRebuild.Stage.RUNNING && automatic.epoch() == group.epoch() && donor != null && donor.status() == MembershipStatus.IN_SYNC ? donor : null;
+}
+List<Member> donors = donorsFor(member.name(), group, reports);
         return donors.stream()
                 .filter(donor -> donor.name().equals(desired))
                 .findFirst()

@@ -240,9 +240,7 @@ final class LosslessProof {
         }
         List<ReceivedReport> all = new ArrayList<>();
         for (Member member : group.members().values()) {
-            if (member.donor() != null) {
-                continue;
-            }
+            if (isDiscarded(snapshot, member)) { continue; }
             ReceivedReport lastReport = OldPrimaryFenceCheck.sealedReport(snapshot, member.name());
             if (lastReport == null || lastReport.report().eligibility().empty()) {
                 return null;
@@ -260,6 +258,12 @@ final class LosslessProof {
                                 && lastReport.received().covers(group.parsedMinPosition()))
                         .toList();
         return newest.isEmpty() ? null : CandidateRanking.best(snapshot, newest);
+    }
+
+    /** An automatic rebuild is not an operator's decision to give the data up, so it counts only once the data is incomplete. */
+    private static boolean isDiscarded(GroupSnapshot snapshot, Member member) {
+        ReceivedReport lastReport = snapshot.reportOf(member.name());
+        return member.autoRebuild() == null ? member.donor() != null : lastReport != null && lastReport.report().rebuilding();
     }
 
     /**

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.rules;
 
+import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.MemberReport;
@@ -307,7 +308,7 @@ final class MembershipRules {
     }
 
     /** The reason why a flapping member must wait before it rejoins; null if it need not. */
-    private static @Nullable String backoffReason(GroupSnapshot snapshot, String name) {
+    static @Nullable String backoffReason(GroupSnapshot snapshot, String name) {
         Long rejoinNanos = snapshot.timestamps().nextRejoinNanos().get(name);
         return rejoinNanos == null || rejoinNanos - snapshot.nowNanos() <= 0
                 ? null
@@ -372,7 +373,8 @@ final class MembershipRules {
                 || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
             return new Skip("automatic resync does not apply");
         }
-        List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
+        if (group.policy().rebuild() == RebuildPolicy.MANUAL) { return new Skip("the rebuild policy is manual"); }
+List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
             if (member.status() == MembershipStatus.OUT_OF_SYNC
@@ -392,7 +394,7 @@ final class MembershipRules {
                                 group.epoch(),
                                 member.name(),
                                 null,
-                                donors.get(0).name(),
+                                donors.get(0).name(), null,
                                 "rule MEMBER_RESYNC",
                                 reason,
                                 snapshot.evidence(),

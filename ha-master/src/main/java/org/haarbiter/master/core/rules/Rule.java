@@ -26,7 +26,11 @@ public enum Rule {
     SHARD_ELECTION(
             "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited or, with leases, the primary is fenced. It skips the vote only with leases in every shard, or if an operator accepts data loss.",
             ShardRules::checkElection),
-    COMPLETE(
+    REBUILD_STOPPED(
+"An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data.",
+RebuildRules::checkStop),
+
+COMPLETE(
             "A switch is complete when the new primary reports that it is writable at the switch's epoch.",
             PromotionRules::checkComplete),
     CANDIDATE_LOST(
@@ -97,7 +101,7 @@ public enum Rule {
             "A fenced member without errant transactions joins as a replica. A flapping member waits up to 20 s each time.",
             MembershipRules::checkJoin),
     MEMBER_RESYNC(
-            "A fenced Redis member with writes that the primary is missing saves its data and does a full resync.",
+            "A fenced Redis member with writes that the primary is missing saves its data and does a full resync, unless the rebuild policy is manual.",
             MembershipRules::checkResync),
     UPDATE_LEASE_PEERS(
             "If quorum is lost, a primary needs a lease from every electable member; the log records these peers before they take effect.",
@@ -105,7 +109,11 @@ public enum Rule {
     INCREASE_ACKS(
             "Once the primary requires more acks, the log records that, and the lossless proof may rely on it.",
             SemiSyncRules::checkIncrease),
-    EVACUATE(
+    MEMBER_REBUILD(
+"If the group's policy allows it, a MySQL or MariaDB member that has diverged or is missing purged transactions is rebuilt, unless it may have the only copy of an acknowledged write. The groups with the least redundancy get the fleet's slots first.",
+RebuildRules::checkStart),
+
+EVACUATE(
             "A group whose primary is in an evacuated site is switched over to a member in another site.",
             EvacuationRules::checkEvacuate),
     FAILBACK(

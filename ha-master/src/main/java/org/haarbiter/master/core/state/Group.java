@@ -540,6 +540,11 @@ public record Group(
         return with(builder -> builder.writerHistory = newWriterHistory);
     }
 
+    /** See {@link WriterHistory#withoutProof}. */
+    Group withoutProof() {
+        return withWriterHistory(history.writerHistory().withoutProof(members.keySet()));
+    }
+
     Group withActiveWriter(String member) {
         return with(builder -> {
             builder.writerHistory = history.writerHistory().withActiveWriter(member);

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param electable whether the settings allow an automatic promotion
  * @param status the member's relation to the current primary
  * @param donor the member from which this one is rebuilt, until it replicates again; null if no rebuild is pending
+ * @param autoRebuild null unless the leader has started a rebuild since the member was last in sync
  */
 public record Member(
         String name,
@@ -22,7 +23,12 @@ public record Member(
         String serverId,
         boolean electable,
         MembershipStatus status,
-        @Nullable String donor) {
+        @Nullable String donor, @Nullable AutoRebuild autoRebuild) {
+
+    /** Creates a member without an automatic rebuild. */
+    public Member(String name, String site, HostPort address, String serverId, boolean electable, MembershipStatus status, @Nullable String donor) {
+        this(name, site, address, serverId, electable, status, donor, null);
+    }
 
     /** The member as its agent reports it. */
     public static Member of(MemberReport report, MembershipStatus status) {
@@ -38,14 +44,24 @@ public record Member(
                 serverId,
                 electable,
                 newStatus,
-                newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null);
+                newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null, newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null);
     }
 
     /** This member at another address. */
     public Member withAddress(HostPort newAddress) {
-        return new Member(name, site, newAddress, serverId, electable, status, donor);
+        return new Member(name, site, newAddress, serverId, electable, status, donor, autoRebuild);
     }
 
+    /** True if an automatic rebuild of this member may be transferring data. */
+    public boolean holdsRebuildSlot() {
+        return autoRebuild != null && donor != null;
+    }
+
+    Member withAutoRebuild(AutoRebuild rebuild) {
+        return new Member(name, site, address, serverId, electable, status, rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(), rebuild);
+    }
+
+    /** This member with a rebuild that has no limits. It replaces an automatic one. */
     Member withDonor(String newDonor) {
         return new Member(name, site, address, serverId, electable, status, newDonor);
     }

@@ -415,6 +415,7 @@ public final class MemberEntries {
      *
      * @param newMember the reported details of a server that becomes a member with this entry; null for existing
      *     members
+     * @param limits the limits of an automatic rebuild of a MySQL or MariaDB member; null for any other
      */
     @LogEntry.Kind("rebuild-started")
     public record RebuildStarted(
@@ -422,12 +423,20 @@ public final class MemberEntries {
             long epoch,
             String member,
             @Nullable Member newMember,
-            String donor,
+            String donor, @Nullable Limits limits,
             String actor,
             String reason,
             SortedMap<String, String> evidence,
             long timestampMillis)
             implements AtEpoch {
+        /**
+         * The limits are in the entry, because every master must apply it alike, whatever its settings are.
+         *
+         * @param maxConcurrent the number of the fleet's slots
+         * @param maxMibPerSecond the bandwidth of this rebuild; 0 for no limit
+         */
+        public record Limits(int maxConcurrent, int maxMibPerSecond) {}
+
         /** Copies the evidence. */
         public RebuildStarted {
             evidence = Collections.unmodifiableSortedMap(new TreeMap<>(evidence));
@@ -443,20 +452,72 @@ public final class MemberEntries {
                     || member.equals(current.primary())) {
                 return state;
             }
-            TreeMap<String, String> details = new TreeMap<>(evidence);
+            // The leader does not order the entries of different groups, or those of the fleet, with each other.
+if (limits != null && (AutoRebuild.slotsInUse(state) >= limits.maxConcurrent() || state.fleetPause() != null || state.changes().freezeAt(timestampMillis) != null)) {
+return state;
+}
+TreeMap<String, String> details = new TreeMap<>(evidence);
             details.put("member", member);
             details.put("donor", donor);
             return state.with(
-                    current.withMember(known.withDonor(donor)),
+                    current.withMember(limits == null ? known.withDonor(donor) : known.withAutoRebuild(nextAttempt(known.autoRebuild(), limits.maxMibPerSecond()))),
                     event(
                             index,
                             this,
                             epoch,
                             "rebuild-started",
                             actor,
-                            member + " is being rebuilt from " + donor + ": " + reason,
-                            details));
+                            member + " is being rebuilt from " + donor + ": " + reason, details)); }
+
+        private AutoRebuild nextAttempt(@Nullable AutoRebuild last, int maxMibPerSecond) {
+            return last == null
+                    ? new AutoRebuild(AutoRebuild.Stage.RUNNING, epoch, donor, maxMibPerSecond, 0, "", 0)
+                    : new AutoRebuild(AutoRebuild.Stage.RUNNING, epoch, donor, maxMibPerSecond, last.failures(), last.lastFailure(), last.failedAtMillis());
         }
+    }
+
+    /**
+     * The agent is no longer told to run an automatic rebuild. Applies in any phase.
+     *
+     * @param failed true if the next attempt must back off
+     */
+    @LogEntry.Kind("rebuild-stopped")
+    public record RebuildStopped(String group, long epoch, String member, boolean failed, String cause, long timestampMillis) implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            AutoRebuild rebuild = autoRebuild(current, epoch, member);
+            if (current == null || rebuild == null || rebuild.stage() != AutoRebuild.Stage.RUNNING) {
+                return state;
+            }
+            AutoRebuild stopping = rebuild.withStage(AutoRebuild.Stage.STOPPING);
+            return state.with(
+                    current.withMember(current.member(member).withAutoRebuild(failed ? stopping.withFailure(cause, timestampMillis) : stopping)),
+                    event(index, this, epoch, failed ? "rebuild-failed" : "rebuild-stopped", "arbiter",
+                            "the automatic rebuild of " + member + (failed ? " has failed: " : " is stopped: ") + cause,
+                            details("member", member)));
+        }
+    }
+
+    /** A stopped automatic rebuild releases its slot. Applies in any phase. */
+    @LogEntry.Kind("rebuild-ended")
+    public record RebuildEnded(String group, long epoch, String member, String evidence, long timestampMillis) implements AtEpoch {
+        @Override
+        public ClusterState applyTo(ClusterState state, long index) {
+            Group current = state.group(group);
+            AutoRebuild rebuild = autoRebuild(current, epoch, member);
+            if (current == null || rebuild == null || rebuild.stage() != AutoRebuild.Stage.STOPPING) {
+                return state;
+            }
+            return state.with(
+                    current.withMember(current.member(member).withAutoRebuild(rebuild.withStage(AutoRebuild.Stage.ENDED))),
+                    event(index, this, epoch, "rebuild-ended", "arbiter", "the rebuild slot of " + member + " is free: " + evidence, details("member", member)));
+        }
+    }
+
+    private static @Nullable AutoRebuild autoRebuild(@Nullable Group group, long epoch, String member) {
+        Member known = group == null || group.epoch() != epoch ? null : group.members().get(member);
+        return known == null ? null : known.autoRebuild();
     }
 
     /**

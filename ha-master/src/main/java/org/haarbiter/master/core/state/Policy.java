@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param priority the order in which queued groups switch, from 1 (first) to 9 (last)
  * @param drills the drills that the group allows
  * @param promotion which member should take over
+ * @param rebuild who rebuilds a member that has diverged or is missing purged transactions
  */
 public record Policy(
         Durability durability,
@@ -25,7 +26,7 @@ public record Policy(
         NoSyncReplicaPolicy onNoSyncReplica,
         int priority,
         DrillPolicy drills,
-        PromotionPolicy promotion) {
+        PromotionPolicy promotion, RebuildPolicy rebuild) {
 
     /** The priority of a group that has none configured. */
     public static final int DEFAULT_PRIORITY = 5;
@@ -40,7 +41,7 @@ public record Policy(
     public static final Policy AVAILABLE =
             new Policy(Durability.AVAILABLE, 0, 0, NoSyncReplicaPolicy.WAIT, DEFAULT_PRIORITY);
 
-    /** Creates a policy that allows no drills and prefers no member. */
+    /** Creates a policy that allows no drills, prefers no member and leaves rebuilds to operators. */
     public Policy(
             Durability durability,
             long maxLagMillis,
@@ -54,7 +55,7 @@ public record Policy(
                 onNoSyncReplica,
                 priority,
                 DrillPolicy.NONE,
-                PromotionPolicy.DEFAULT);
+                PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
     }
 
     /** The reason why these values are not a valid policy; null if they are valid. */
@@ -83,13 +84,18 @@ public record Policy(
 
     /** A copy of this policy with another time limit for a candidate's lag. */
     public Policy withMaxLagMillis(long millis) {
-        return new Policy(durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion);
+        return new Policy(durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, rebuild);
     }
 
     /** A copy of this policy with another promotion policy. */
     public Policy withPromotion(PromotionPolicy newPromotion) {
         return new Policy(
-                durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, newPromotion);
+                durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, newPromotion, rebuild);
+    }
+
+    /** A copy of this policy with another rebuild policy. */
+    public Policy withRebuild(RebuildPolicy newRebuild) {
+        return new Policy(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, newRebuild);
     }
 
     /** The durability with its limits, as text for operators. */
@@ -97,7 +103,7 @@ public record Policy(
         return describeDurability(kind)
                 + (priority == DEFAULT_PRIORITY ? "" : ", priority " + priority)
                 + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT))
-                + promotion.describe();
+                + promotion.describe() + (rebuild == RebuildPolicy.defaultFor(kind) ? "" : ", rebuild " + rebuild.name().toLowerCase(Locale.ROOT));
     }
 
     private String describeDurability(PositionKind kind) {

@@ -277,8 +277,8 @@ public final class SwitchEntries {
                     cause,
                     hookAfter,
                     null);
-            return state.with(
-                    current.withEpoch(baseEpoch + 1, phase)
+            Group next = acceptDataLoss || trigger == Trigger.PRIMARY_RESET ? current.withoutProof() : current;
+return state.with(next.withEpoch(baseEpoch + 1, phase)
                             .withConsecutiveFailovers(consecutiveFailovers)
                             .withPendingHooks(
                                     current.pendingHooks().withStarted(started).withOutage(outage)),
@@ -407,8 +407,9 @@ public final class SwitchEntries {
             if (!selecting) {
                 return state;
             }
-            Group next = current;
-            // Any member that is not known to be compatible with the candidate may have diverged.
+            boolean lossless = current.phase() instanceof Phase.Draining || (current.isLosslessByAcks() && current.commitsWait() && current.primaryTerm().unmanagedAcks().isEmpty());
+Group next = lossless ? current : current.withoutProof();
+// Any member that is not known to be compatible with the candidate may have diverged.
             TreeSet<String> diverged = new TreeSet<>(current.members().keySet());
             diverged.removeAll(compatible);
             diverged.remove(candidate);
@@ -429,7 +430,7 @@ public final class SwitchEntries {
                             current.requiredAcks(),
                             minPosition,
                             new Phase.Promoting(targetPosition))
-                    .withWriterHistory(current.history().writerHistory().withCandidate(writerId, diverged));
+                    .withWriterHistory(next.history().writerHistory().withCandidate(writerId, diverged));
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.
             next = next.withRequiredAcks(next.initialAcks())

@@ -1,5 +1,6 @@
 package org.haarbiter.master.core.state;
 
+import java.util.Set;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -16,16 +17,19 @@ import java.util.TreeSet;
  * @param lastWritable the member that was last known to be writable; empty if unknown
  * @param diverged the members that missed a switch and may have errant transactions. Other out-of-sync members have not
  *     diverged
+ * @param unproved the members that the group left behind without a lossless proof. Their errant transactions may be
+ *     acknowledged writes
  */
-public record WriterHistory(List<String> writers, String lastWritable, SortedSet<String> diverged) {
+public record WriterHistory(List<String> writers, String lastWritable, SortedSet<String> diverged, SortedSet<String> unproved) {
 
     /** A history with unknown writers, in which every transaction counts as confirmed. */
-    public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", Collections.emptySortedSet());
+    public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", Collections.emptySortedSet(), Collections.emptySortedSet());
 
     /** Copies the collections. */
     public WriterHistory {
         writers = List.copyOf(writers);
         diverged = Collections.unmodifiableSortedSet(new TreeSet<>(diverged));
+unproved = Collections.unmodifiableSortedSet(new TreeSet<>(unproved));
     }
 
     /** The history of a newly adopted group. Out-of-sync members may have diverged long before. */
@@ -39,7 +43,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedSet
                 diverged.add(member.name());
             }
         }
-        return new WriterHistory(List.of(writer), primary, diverged);
+        return new WriterHistory(List.of(writer), primary, diverged, diverged);
     }
 
     /**
@@ -47,7 +51,7 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedSet
      * selected.
      */
     WriterHistory withActiveWriter(String member) {
-        return new WriterHistory(newestWriter(), member, diverged);
+        return new WriterHistory(newestWriter(), member, diverged, unproved);
     }
 
     /** The last of the {@link #writers}, if there is one. */
@@ -60,13 +64,21 @@ public record WriterHistory(List<String> writers, String lastWritable, SortedSet
         List<String> all = new ArrayList<>(writers);
         all.remove(writer);
         all.add(writer);
-        return new WriterHistory(all, lastWritable, newDiverged);
-    }
+        TreeSet<String> stillUnproved = new TreeSet<>(unproved);
+stillUnproved.retainAll(newDiverged);
+return new WriterHistory(all, lastWritable, newDiverged, stillUnproved); }
+
+/** The history during a switch that may lose acknowledged writes. Its candidate selection clears the compatible members. */
+WriterHistory withoutProof(Set<String> members) {
+return new WriterHistory(writers, lastWritable, diverged, new TreeSet<>(members));
+}
 
     WriterHistory withJoined(String member) {
         TreeSet<String> remaining = new TreeSet<>(diverged);
         remaining.remove(member);
-        return new WriterHistory(writers, lastWritable, remaining);
+        TreeSet<String> stillUnproved = new TreeSet<>(unproved);
+stillUnproved.remove(member);
+return new WriterHistory(writers, lastWritable, remaining, stillUnproved);
     }
 
     /** True if all writers are known. Transactions from other servers were then not confirmed to any client. */

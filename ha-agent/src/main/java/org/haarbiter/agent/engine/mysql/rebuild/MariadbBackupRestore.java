@@ -50,10 +50,18 @@ public final class MariadbBackupRestore {
     private static final long PROGRESS_INTERVAL_BYTES = 1 << 24;
     private static final long RESERVE_BYTES = 1L << 26;
 
+/** How much unused time a throttled transfer may make up for. */
+private static final long MAX_BURST_NANOS = 100_000_000;
+
+
     private final RebuildCoordinator rebuilds;
     private final LocalServer local;
     private final MysqlSettings settings;
     private final HostPort donor;
+
+/** The bandwidth limit; 0 for none. */
+private final int maxMibPerSecond;
+
     private final @Nullable TlsContext tls;
     private final ProgressListener progress;
     private final long deadline;
@@ -65,7 +73,7 @@ public final class MariadbBackupRestore {
 
     public MariadbBackupRestore(
             RebuildCoordinator rebuilds,
-            HostPort donor,
+            HostPort donor, int maxMibPerSecond,
             @Nullable TlsContext tls,
             ProgressListener progress,
             long deadlineNanos) {
@@ -73,6 +81,7 @@ public final class MariadbBackupRestore {
         this.local = rebuilds.local();
         this.settings = local.settings();
         this.donor = donor;
+this.maxMibPerSecond = maxMibPerSecond;
         this.tls = tls;
         this.progress = progress;
         this.deadline = deadlineNanos;
@@ -253,6 +262,7 @@ public final class MariadbBackupRestore {
     private void pump(BackupConnection connection, BackupHeader header, OutputStream out) throws IOException {
         byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
         BackupPathValidator validator = new BackupPathValidator();
+long nextReadNanos = System.nanoTime();
         long receivedBytes = 0;
         long reportedBytes = 0;
         long reportedNanos = System.nanoTime();
@@ -263,6 +273,7 @@ public final class MariadbBackupRestore {
                     validator.validate(payload, frame.length());
                     out.write(payload, 0, frame.length());
                     receivedBytes += frame.length();
+nextReadNanos = throttle(nextReadNanos, frame.length());
                 }
                 case BackupConnection.KEEPALIVE -> {}
                 case BackupConnection.COMPLETE -> {
@@ -281,6 +292,22 @@ public final class MariadbBackupRestore {
                 progress.onProgress("COPY", receivedBytes, Math.max(receivedBytes, header.bytes()));
             }
         }
+    }
+
+    /**
+     * Waits until these bytes fit into the bandwidth limit. TCP flow control then slows the donor down.
+     *
+     * @param dueNanos when the previous bytes fitted
+     * @return when these bytes fit
+     */
+    private long throttle(long dueNanos, int bytes) {
+        if (maxMibPerSecond == 0) {
+            return dueNanos;
+        }
+        long now = System.nanoTime();
+        long next = now + Math.max(dueNanos - now, -MAX_BURST_NANOS) + bytes * 1_000_000_000L / ((long) maxMibPerSecond << 20);
+        LockSupport.parkNanos(next - now);
+        return next;
     }
 
     /** Kills the process and closes the connection at the deadline, so that no thread stays blocked on either. */

@@ -52,6 +52,7 @@ public final class MysqlClone {
     private static final long SUPERVISOR_GRACE_NANOS = 10_000_000_000L;
 
     private static final int NO_SUPERVISOR = 3707;
+private static final String BANDWIDTH = "clone_max_network_bandwidth";
 
     private static final String STATUS_SQL =
             "SELECT BEGIN_TIME, STATE, ERROR_NO, ERROR_MESSAGE, GTID_EXECUTED FROM performance_schema.clone_status";
@@ -63,6 +64,10 @@ public final class MysqlClone {
     private final ReplicationControl replication;
     private final MysqlSettings settings;
     private final HostPort donor;
+
+/** The bandwidth limit; 0 for none. */
+private final int maxMibPerSecond;
+
     private final ProgressListener progress;
     private final long deadline;
     private final String operation;
@@ -105,7 +110,7 @@ public final class MysqlClone {
     public MysqlClone(
             RebuildCoordinator rebuilds,
             ReplicationControl replication,
-            HostPort donor,
+            HostPort donor, int maxMibPerSecond,
             ProgressListener progress,
             long deadlineNanos) {
         this.rebuilds = rebuilds;
@@ -113,6 +118,7 @@ public final class MysqlClone {
         this.replication = replication;
         this.settings = local.settings();
         this.donor = donor;
+this.maxMibPerSecond = maxMibPerSecond;
         this.progress = progress;
         this.deadline = deadlineNanos;
         this.operation = "rebuilding from " + donor;
@@ -137,8 +143,15 @@ public final class MysqlClone {
                 gtidsBeforeClone = session.run("SELECT @@global.gtid_executed", statementDeadline())
                         .get(0)
                         .text(0, 0);
-                writeMarker(lastClone.beginTime());
-                runClone(session);
+                long ownLimit = limitBandwidth(session);
+try {
+writeMarker(lastClone.beginTime());
+runClone(session);
+} catch (EngineException | MysqlException e) {
+// After a successful clone, the server's restart resets the limit.
+restoreBandwidth(ownLimit);
+throw e;
+}
             } else {
                 LOG.info("{}: the clone has already completed", operation);
             }
@@ -177,6 +190,26 @@ public final class MysqlClone {
                 "SET GLOBAL clone_valid_donor_list=" + SqlLiterals.quote(donor.host() + ":" + donor.port())
                         + ", GLOBAL clone_ssl_ca=" + SqlLiterals.quote(tls.caFile() == null ? "" : tls.caFile()),
                 statementDeadline());
+    }
+
+    /** Sets the bandwidth limit, unless the server's own is lower. Returns the server's own limit in MiB/s; 0 for none. */
+    private long limitBandwidth(MysqlConnection session) throws MysqlException {
+        long ownLimit = session.run("SELECT @@global." + BANDWIDTH + " AS own", statementDeadline()).get(0).number(0, "own", 0);
+        if (maxMibPerSecond > 0 && (ownLimit == 0 || ownLimit > maxMibPerSecond)) {
+            session.run("SET GLOBAL " + BANDWIDTH + "=" + maxMibPerSecond, statementDeadline());
+        }
+        return ownLimit;
+    }
+
+    private void restoreBandwidth(long ownLimit) {
+        if (maxMibPerSecond == 0) {
+            return;
+        }
+        try (MysqlConnection session = connect()) {
+            session.run("SET GLOBAL " + BANDWIDTH + "=" + ownLimit, statementDeadline());
+        } catch (MysqlException e) {
+            LOG.warn("{}: cannot reset {} to {}: {}", operation, BANDWIDTH, ownLimit, e.getMessage());
+        }
     }
 
     private void writeMarker(String previousBeginTime) throws EngineException {

@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.Observation;
-import org.haarbiter.agent.engine.ProgressListener;
+
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
@@ -42,7 +42,7 @@ public final class RebuildCoordinator {
     /** An engine's way to replace the data. It writes the marker before it destroys anything, and removes the marker last. */
     @FunctionalInterface
     public interface Procedure {
-        void replaceData(HostPort donor, ProgressListener progress, long deadlineNanos) throws EngineException;
+        void replaceData(long deadlineNanos) throws EngineException;
     }
 
     public RebuildCoordinator(LocalServer local, CommandRunner commands, UnmanagedChannels unmanagedChannels) {
@@ -78,7 +78,7 @@ public final class RebuildCoordinator {
      *
      * @throws EngineException if it fails, if the donor is this server, or if another rebuild is running
      */
-    public void rebuild(Procedure procedure, HostPort donor, ProgressListener progress, Duration timeout)
+    public void rebuild(Procedure procedure, HostPort donor, Duration timeout)
             throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         if (donor.equals(local.settings().address())) {
@@ -88,7 +88,7 @@ public final class RebuildCoordinator {
             throw new EngineException("rebuilding from " + donor + ": a rebuild of this server is already running");
         }
         try {
-            procedure.replaceData(donor, progress, deadline);
+            procedure.replaceData(deadline);
         } finally {
             rebuilding.set(false);
         }

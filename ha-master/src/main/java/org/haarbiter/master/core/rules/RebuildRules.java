@@ -1,0 +1,373 @@
+package org.haarbiter.master.core.rules;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import org.haarbiter.common.model.ConfigSnapshot;
+import org.haarbiter.common.model.MemberReport;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.common.model.ServerState;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.master.core.observed.GroupSnapshot;
+import org.haarbiter.master.core.observed.RebuildLimits;
+import org.haarbiter.master.core.observed.ReceivedReport;
+import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.rules.Verdict.Fire;
+import org.haarbiter.master.core.rules.Verdict.Skip;
+import org.haarbiter.master.core.state.AutoRebuild;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MemberEntries.RebuildEnded;
+import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
+import org.haarbiter.master.core.state.MemberEntries.RebuildStopped;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.RebuildPolicy;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The rules that start and stop automatic rebuilds of MySQL and MariaDB members. They never block, because a member that
+ * waits for its rebuild must not delay anything else. Stateless.
+ */
+public final class RebuildRules {
+    /** After this many heartbeat timeouts without a transfer, an attempt has failed. A server's restart is part of the transfer. */
+    private static final int STALL_TIMEOUTS = 10;
+
+    /** A clone of a replica with more lag may be behind purged logs again. */
+    private static final long MAX_DONOR_LAG_MILLIS = 60_000;
+
+    /** The order of the fleet's queue: groups that lack acks, then those with the fewest replicas. */
+    private static final Comparator<GroupSnapshot> LEAST_REDUNDANT_FIRST = Comparator.<GroupSnapshot>comparingInt(
+                    snapshot -> Math.min(0, snapshot.reachableReplicas().size() - snapshot.adopted().requiredAcks()))
+            .thenComparingInt(snapshot -> snapshot.reachableReplicas().size())
+            .thenComparingInt(snapshot -> snapshot.adopted().policy().priority())
+            .thenComparing(GroupSnapshot::name);
+
+    private RebuildRules() {}
+
+    /** {@link Rule#MEMBER_REBUILD}. */
+    static Verdict checkStart(GroupSnapshot snapshot) {
+        Verdict verdict = checkGroup(snapshot);
+        String queued = verdict instanceof Fire ? queuedReason(snapshot) : null;
+        return queued == null ? verdict : new Skip(queued);
+    }
+
+    /** The verdict if the fleet had a slot for this group. */
+    private static Verdict checkGroup(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        if (!isEnabled(group)) {
+            return new Skip(group.positionKind().gtidBased() ? "the rebuild policy is manual" : "it applies only to MySQL and MariaDB");
+        }
+        List<String> reasons = new ArrayList<>();
+        for (Member member : group.members().values()) {
+            String cause = member.status() == MembershipStatus.OUT_OF_SYNC ? cause(snapshot, member) : null;
+            if (cause == null) {
+                continue;
+            }
+            String reason = waitReason(snapshot, member);
+            if (reason == null) {
+                RebuildLimits limits = snapshot.timeouts().rebuilds();
+                String donor = donors(snapshot, member).get(0).name();
+                return new Fire(
+                        new RebuildStarted(group.name(), group.epoch(), member.name(), null, donor,
+                                new RebuildStarted.Limits(limits.maxConcurrent(), limits.slotMibPerSecond()),
+                                Rule.MEMBER_REBUILD.actor(), cause, snapshot.evidence(), snapshot.timestampMillis()),
+                        member.name() + " is rebuilt from " + donor + ": " + cause);
+            }
+            reasons.add(member.name() + (member.donor() == null ? " is not rebuilt now: " + reason : " is being rebuilt"));
+        }
+        return new Skip(reasons.isEmpty() ? "no member needs a rebuild" : String.join("; ", reasons));
+    }
+
+    /** True if these rules rebuild the group's members. */
+    public static boolean isEnabled(Group group) {
+        return group.policy().rebuild() == RebuildPolicy.AUTOMATIC && group.positionKind().gtidBased();
+    }
+
+    /** Why an out-of-sync member cannot rejoin without a rebuild; null if it can, or if that is unknown. */
+    private static @Nullable String cause(GroupSnapshot snapshot, Member member) {
+        ReceivedReport primary = snapshot.reportOf(snapshot.adopted().primary());
+        ReceivedReport lastReport = snapshot.reportOf(member.name());
+        if (primary == null || lastReport == null || !snapshot.isInState(ServerState.RUNNING, member.name())) {
+            return null;
+        }
+        if (lastReport.report().rebuilding()) {
+            return "the data of " + member.name() + " is incomplete";
+        }
+        if (!lastReport.errantRelativeTo(primary).isEmpty()) {
+            return MembershipRules.errantTransactions(lastReport, primary);
+        }
+        return lastReport.missesPurgedFrom(primary)
+                ? member.name() + " is missing transactions that " + primary.report().member() + " has purged"
+                : null;
+    }
+
+    /**
+     * Why only an operator may erase this out-of-sync member; null if the leader may. A lossless failover has proved that the
+     * primary has every acknowledged write, so errant transactions are commits that no client saw succeed.
+     */
+    public static @Nullable String operatorReason(GroupSnapshot snapshot, Member member) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        ReceivedReport lastReport = snapshot.reportOf(member.name());
+        if (primary == null || lastReport == null) {
+            return null;
+        }
+        MemberReport report = lastReport.report();
+        if (lastReport.addressDiffers(member)) {
+            return "it reports from the unconfirmed address " + report.address() + " and may be a clone";
+        }
+        if (report.eligibility().unsupportedMode() != null) {
+            return "its server cannot be managed";
+        }
+        if (member.autoRebuild() != null && find(report, ProblemCode.REBUILD_INCOMPLETE) != null) {
+            // An earlier attempt has saved its errant transactions and erased its data.
+            return null;
+        }
+        if (report.rebuilding()) {
+            return member.autoRebuild() == null ? "its position does not identify its data" : null;
+        }
+        boolean mayHaveMore = !lastReport.errantRelativeTo(primary).isEmpty() || lastReport.lostAppliedTransactions();
+        return mayHaveMore && group.history().writerHistory().unproved().contains(member.name())
+                ? "it may have the only copy of acknowledged writes, because the group left it behind without a lossless proof"
+                : null;
+    }
+
+    /** Why this out-of-sync member is not rebuilt now, apart from the fleet's limit; null if it can be. */
+    private static @Nullable String waitReason(GroupSnapshot snapshot, Member member) {
+        Group group = snapshot.adopted();
+        for (Member other : group.members().values()) {
+            if (other.donor() != null) {
+                return other.name() + " is being rebuilt";
+            }
+        }
+        String reason = operatorReason(snapshot, member);
+        reason = reason != null ? reason : suspension(snapshot, member);
+        reason = reason != null ? reason : unsettledReason(snapshot, member);
+        reason = reason != null ? reason : backoffReason(snapshot, member);
+        return reason == null && donors(snapshot, member).isEmpty()
+                ? "no member can be its donor (a donor is healthy, runs the same release series, and has neither MyISAM tables that a clone would omit nor errant transactions)"
+                : reason;
+    }
+
+    /** The operator's decision that forbids an automatic rebuild of this member; null if there is none. */
+    private static @Nullable String suspension(GroupSnapshot snapshot, Member member) {
+        Group group = snapshot.adopted();
+        if (!isEnabled(group)) {
+            return "the rebuild policy is manual";
+        } else if (snapshot.pause() != null) {
+            return "the group is paused";
+        } else if (snapshot.state().site(member.site()).pause() != null) {
+            return "site " + member.site() + " is paused";
+        } else if (snapshot.state().changes().freezeAt(snapshot.timestampMillis()) != null) {
+            return "changes are frozen";
+        } else if (snapshot.state().runningTransition(group.name()) != null) {
+            return "an adoption or a release is in progress";
+        }
+        return isInMaintenance(group, member) ? "it is in downtime or out of service" : null;
+    }
+
+    private static boolean isInMaintenance(Group group, Member member) {
+        return group.isOutOfService(member.name()) || group.maintenance().downtimes().containsKey(member.name());
+    }
+
+    /** Why the positions of the member and the primary cannot be relied on yet; null if they can. */
+    private static @Nullable String unsettledReason(GroupSnapshot snapshot, Member member) {
+        Group group = snapshot.adopted();
+        ReceivedReport primary = snapshot.reportOf(group.primary());
+        if (!(group.phase() instanceof Phase.Steady)) {
+            return "a switch is in progress";
+        }
+        if (primary == null || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group) || primary.missedMark() != null || primary.report().rebuilding()) {
+            return group.primary() + " is not known to be writable with all its data";
+        }
+        ReceivedReport lastReport = snapshot.reportOf(member.name());
+        if (lastReport == null || !snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)) {
+            return "its agent has not reported since its goal changed";
+        }
+        MemberReport report = lastReport.report();
+        if (find(report, ProblemCode.REBUILD_IN_PROGRESS) != null) {
+            return "its agent is still running an earlier attempt";
+        }
+        // A server with incomplete data cannot be sealed.
+        boolean isFinal = report.rebuilding()
+                ? find(report, ProblemCode.REBUILD_INCOMPLETE) != null
+                : lastReport.isFenced(group.epoch()) && report.sealedEpoch() == group.epoch();
+        // Transactions of the primary look errant until they are acknowledged and it has reported them.
+        long settledNanos = lastChangeNanos(lastReport) + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+        return isFinal && snapshot.probedAfter(settledNanos, primary) ? null : "its position is not final yet";
+    }
+
+    private static long lastChangeNanos(ReceivedReport lastReport) {
+        return Math.max(lastReport.since().stateNanos(), lastReport.since().receivedNanos());
+    }
+
+    /** The time since which this leader has sent the current goals to the out-of-sync members. */
+    private static long goalChangedNanos(GroupSnapshot snapshot) {
+        return Math.max(
+                Math.max(snapshot.timestamps().overridesSinceNanos(), snapshot.timestamps().phaseSinceNanos()),
+                snapshot.leadership().leaderSinceNanos());
+    }
+
+    private static @Nullable String backoffReason(GroupSnapshot snapshot, Member member) {
+        AutoRebuild last = member.autoRebuild();
+        if (last != null) {
+            long backoffMillis = snapshot.timeouts().rebuilds().backoffMillis(last.failures());
+            long retryAtMillis = last.failedAtMillis() + backoffMillis;
+            // Use both clocks: a wall clock that was set back would prolong the wait, but a new leader has no other.
+            if (snapshot.timestampMillis() < retryAtMillis && snapshot.nowNanos() - goalChangedNanos(snapshot) < Timeouts.nanos(backoffMillis)) {
+                return last.failures() + " attempt(s) failed, and the next is due at " + Instant.ofEpochSecond(retryAtMillis / 1_000);
+            }
+        }
+        return MembershipRules.backoffReason(snapshot, member.name());
+    }
+
+    /** The possible donors, best first: not the one that has just failed, in the member's site, and replicas before the primary. */
+    private static List<Member> donors(GroupSnapshot snapshot, Member member) {
+        Group group = snapshot.adopted();
+        AutoRebuild last = member.autoRebuild();
+        String failedDonor = last == null || last.failures() == 0 ? "" : last.donor();
+        return GoalPlanner.donorsFor(member.name(), group, snapshot.reports()).stream()
+                .filter(donor -> canDonate(snapshot, donor, member))
+                .sorted(Comparator.<Member, Boolean>comparing(donor -> donor.name().equals(failedDonor))
+                        .thenComparing(donor -> !donor.site().equals(member.site()))
+                        .thenComparing(donor -> donor.name().equals(group.primary())))
+                .toList();
+    }
+
+    private static boolean canDonate(GroupSnapshot snapshot, Member donor, Member recipient) {
+        Group group = snapshot.adopted();
+        ReceivedReport donorReport = Objects.requireNonNull(snapshot.reportOf(donor.name()));
+        MemberReport report = donorReport.report();
+        if (!snapshot.isFresh(donor.name())
+                || isInMaintenance(group, donor)
+                || report.eligibility().config().settings().containsKey(ConfigSnapshot.UNCLONED_TABLES)
+                || find(report, ProblemCode.BACKUP_PORT_UNAVAILABLE) != null
+                || Objects.requireNonNull(snapshot.reportOf(recipient.name())).report().eligibility().connectivityFailures().containsKey(donor.name())) {
+            return false;
+        }
+        if (donor.name().equals(group.primary())) {
+            return true;
+        }
+        // A clone of a replica with errant transactions could not rejoin.
+        Position extra = donorReport.errantRelativeTo(Objects.requireNonNull(snapshot.reportOf(group.primary())));
+        return extra.minus(group.committedPart(extra)).isEmpty() && report.lagMillis() <= MAX_DONOR_LAG_MILLIS && !wouldRiskAcks(snapshot, donor);
+    }
+
+    /**
+     * True if commits need this replica's acks, and {@link Rule#SYNC_REPLICAS_LOST} would lower the required acks if the load of a
+     * transfer stalled them. The locks of a transfer do not stop acks, which the receiver thread sends.
+     */
+    private static boolean wouldRiskAcks(GroupSnapshot snapshot, Member replica) {
+        Group group = snapshot.adopted();
+        return (group.requiredAcks() > 1 || group.policy().onNoSyncReplica() == NoSyncReplicaPolicy.DEGRADE)
+                && GoalPlanner.caughtUpReplicasWithout(snapshot, replica.name()) < group.requiredAcks();
+    }
+
+    /** Why the group must wait for the rebuilds of other groups; null if a slot is free for it. */
+    private static @Nullable String queuedReason(GroupSnapshot snapshot) {
+        int inUse = AutoRebuild.slotsInUse(snapshot.state());
+        int free = snapshot.timeouts().rebuilds().maxConcurrent() - inUse;
+        if (free <= 0) {
+            return "the rebuild is queued: " + inUse + " automatic rebuild(s) are running, which is the concurrency limit";
+        }
+        for (Group other : snapshot.state().groups().values()) {
+            if (isEnabled(other) && other.replicas().size() < other.members().size() - 1) {
+                GroupSnapshot rival = snapshot.snapshotOf().apply(other.name());
+                if (LEAST_REDUNDANT_FIRST.compare(rival, snapshot) < 0 && wouldTakeSlot(rival)) {
+                    free--;
+                }
+                if (free == 0) {
+                    return "the rebuild is queued behind that of group " + other.name();
+                }
+            }
+        }
+        return null;
+    }
+
+    /** A group that an earlier rule blocks would keep the slot from the others without ever using it. */
+    private static boolean wouldTakeSlot(GroupSnapshot snapshot) {
+        return checkGroup(snapshot) instanceof Fire
+                && List.of(Rule.values()).stream()
+                        .takeWhile(rule -> rule != Rule.MEMBER_REBUILD)
+                        .noneMatch(rule -> rule.check(snapshot) instanceof Verdict.Block);
+    }
+
+    /** {@link Rule#REBUILD_STOPPED}. */
+    static Verdict checkStop(GroupSnapshot snapshot) {
+        Group group = snapshot.adopted();
+        for (Member member : group.members().values()) {
+            AutoRebuild rebuild = member.autoRebuild();
+            if (rebuild == null || !member.holdsRebuildSlot()) {
+                continue;
+            }
+            // An entry would delay the switch. One that is stuck must not keep the slot, though.
+            if (!(group.phase() instanceof Phase.Steady) && snapshot.phaseNanos() < stallNanos(snapshot)) {
+                return new Skip("a switch is in progress");
+            }
+            return rebuild.stage() == AutoRebuild.Stage.RUNNING ? checkRunning(snapshot, member, rebuild) : checkStopping(snapshot, member.name());
+        }
+        return new Skip("no automatic rebuild is running");
+    }
+
+    private static Verdict checkRunning(GroupSnapshot snapshot, Member member, AutoRebuild rebuild) {
+        Group group = snapshot.adopted();
+        String failure = failure(snapshot, member.name());
+        String cause = failure != null ? failure : suspension(snapshot, member);
+        Member donor = group.members().get(rebuild.donor());
+        if (cause == null && rebuild.epoch() != group.epoch()) {
+            cause = "the group has started a switch";
+        } else if (cause == null && (donor == null || donor.status() != MembershipStatus.IN_SYNC)) {
+            cause = "its donor " + rebuild.donor() + " is no longer in sync";
+        }
+        return cause == null
+                ? new Skip(member.name() + " is being rebuilt from " + rebuild.donor() + (rebuild.maxMibPerSecond() == 0 ? "" : " at up to " + rebuild.maxMibPerSecond() + " MiB/s"))
+                : new Fire(
+                        new RebuildStopped(group.name(), group.epoch(), member.name(), failure != null, cause, snapshot.timestampMillis()),
+                        "the rebuild of " + member.name() + " is stopped: " + cause);
+    }
+
+    /** Why the member's running attempt has failed; null if it has not. */
+    private static @Nullable String failure(GroupSnapshot snapshot, String member) {
+        if (snapshot.nanosSinceHeartbeat(member) >= stallNanos(snapshot)) {
+            return "its agent is unreachable";
+        }
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        if (lastReport == null || !snapshot.isFresh(member) || find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) != null) {
+            return null;
+        }
+        Problem failed = find(lastReport.report(), ProblemCode.AGENT_COMMAND_FAILED);
+        if (failed != null && snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)) {
+            return failed.message();
+        }
+        long idleNanos = snapshot.nowNanos() - Math.max(goalChangedNanos(snapshot), lastChangeNanos(lastReport));
+        return idleNanos >= stallNanos(snapshot) ? "no transfer is running, and it has not rejoined: it is " + snapshot.describe(member, lastReport) : null;
+    }
+
+    private static Verdict checkStopping(GroupSnapshot snapshot, String member) {
+        ReceivedReport lastReport = snapshot.reportOf(member);
+        // A dead server is not probed, but it cannot start a transfer either.
+        boolean idle = lastReport != null && snapshot.isFresh(member)
+                && find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) == null
+                && (snapshot.probedAfter(goalChangedNanos(snapshot), lastReport) || snapshot.nowNanos() - goalChangedNanos(snapshot) >= stallNanos(snapshot));
+        if (!idle && snapshot.nanosSinceHeartbeat(member) < stallNanos(snapshot)) {
+            return new Skip(member + " keeps its slot until its agent reports that no transfer is running");
+        }
+        String evidence = idle ? "no transfer is running" : "its agent is unreachable";
+        return new Fire(
+                new RebuildEnded(snapshot.name(), snapshot.adopted().epoch(), member, evidence, snapshot.timestampMillis()),
+                "the rebuild of " + member + " has ended: " + evidence);
+    }
+
+    private static long stallNanos(GroupSnapshot snapshot) {
+        return STALL_TIMEOUTS * Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+    }
+
+    private static @Nullable Problem find(MemberReport report, ProblemCode code) {
+        return report.problems().stream().filter(problem -> problem.code() == code).findFirst().orElse(null);
+    }
+}

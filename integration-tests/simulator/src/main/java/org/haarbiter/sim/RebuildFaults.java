@@ -1,0 +1,112 @@
+package org.haarbiter.sim;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.haarbiter.common.api.AdminCommand;
+import org.haarbiter.common.model.Heartbeat;
+import org.haarbiter.common.model.Problem;
+import org.haarbiter.common.model.ProblemCode;
+import org.haarbiter.master.core.observed.RebuildLimits;
+import org.haarbiter.master.core.rules.RebuildRules;
+import org.haarbiter.master.core.state.Group;
+import org.haarbiter.master.core.state.Member;
+import org.haarbiter.master.core.state.MembershipStatus;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Partitions the primaries of groups with automatic rebuilds, so that they diverge, and disturbs the rebuilds that follow. These runs
+ * have their own range of seeds, and inject all other faults too.
+ */
+final class RebuildFaults {
+    static final int FIRST_SEED = 500_000_001;
+    static final RebuildLimits LIMITS = new RebuildLimits(1, 10, 500, 2_000);
+
+    private final World world;
+    private final FaultInjector faults;
+    private final SeededRandom random;
+
+    RebuildFaults(World world, FaultInjector faults, SeededRandom random) {
+        this.world = world;
+        this.faults = faults;
+        this.random = random;
+    }
+
+    void start() {
+        schedule(2_500, 4_000, this::partitionPrimaries);
+        for (SimGroup group : world.groups) {
+            group.agents.forEach(agent -> agent.onRebuild = donor -> schedule(0, 400, () -> disturb(agent, donor)));
+        }
+    }
+
+    private void partitionPrimaries() {
+        schedule(4_000, 8_000, this::partitionPrimaries);
+        for (SimGroup group : world.groups) {
+            Group committed = world.committed(group);
+            if (committed != null) {
+                faults.isolate(committed.primary(), false);
+            }
+        }
+        schedule(1_500, 2_500, faults::heal);
+    }
+
+    private void disturb(SimAgent agent, SimServer donor) {
+        SimGroup group = donor.group;
+        Group committed = world.committed(group);
+        SimMaster leader = world.leader();
+        if (committed == null || leader == null) {
+            return;
+        }
+        switch (random.nextInt(10)) {
+            case 0 -> faults.kill(donor);
+            case 1 -> faults.kill(group.server(committed.primary()));
+            case 2 -> faults.restartAgent(agent);
+            case 3 -> faults.killMaster(leader, random.millis(100, 1_000));
+            case 4 -> world.command(new AdminCommand.Pause(group.name, null, 1_000, "operator", "test"));
+            case 5 -> world.command(new AdminCommand.Switchover(group.name, null, 0, 0, "operator", "test"));
+            default -> world.count("rebuild-undisturbed");
+        }
+    }
+
+    private void schedule(int fromMillis, int toMillis, Runnable action) {
+        world.eventQueue.schedule(random.millis(fromMillis, toMillis), () -> {
+            if (!world.healed) {
+                action.run();
+            }
+        });
+    }
+
+    /** Adds the problems that a real agent's loop and engine report about a rebuild. */
+    static Heartbeat withProblems(Heartbeat heartbeat, boolean running, boolean incomplete) {
+        if (!running && !incomplete) {
+            return heartbeat;
+        }
+        List<Problem> problems = new ArrayList<>(heartbeat.report().problems());
+        problems.add(Problem.warning(running ? ProblemCode.REBUILD_IN_PROGRESS : ProblemCode.REBUILD_INCOMPLETE, "Rebuild.", ""));
+        return new Heartbeat(heartbeat.session(), heartbeat.sequence(), heartbeat.probedAfterSequence(), heartbeat.report().withProblems(problems));
+    }
+
+    /** True if the operator leaves this member's rebuild to the leader. */
+    static boolean isLeftToLeader(World world, Group group, Member member) {
+        SimMaster leader = world.leader();
+        return RebuildRules.isEnabled(group)
+                && member.status() == MembershipStatus.OUT_OF_SYNC
+                && (leader == null
+                        || leader.arbiter().state().group(group.name()) == null
+                        || RebuildRules.operatorReason(leader.arbiter().snapshot(group.name(), leader.clock(), world.timestampMillis()), member) == null);
+    }
+
+    /** Names a member that the leader has yet to rebuild; null if there is none. */
+    static @Nullable String pendingRebuild(World world, SimGroup simGroup) {
+        Group group = Objects.requireNonNull(world.committed(simGroup));
+        // An operator's rebuild from a replica with errant transactions never ends, and no other starts meanwhile.
+        if (group.members().values().stream().anyMatch(member -> member.donor() != null && member.autoRebuild() == null)) {
+            return null;
+        }
+        return group.members().values().stream()
+                .filter(member -> isLeftToLeader(world, group, member))
+                .map(member -> member.name() + " has not been rebuilt: " + member.autoRebuild())
+                .findFirst()
+                .orElse(null);
+    }
+}
