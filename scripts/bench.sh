@@ -18,6 +18,7 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
        scripts/bench.sh crash-rejoin [--crashes N] [--seed S] [--mysql 8.0|8.4]
        scripts/bench.sh redis-cluster [--runs N]
        scripts/bench.sh site [--groups N] [--profile fast|normal|wan] [--json]
+       scripts/bench.sh site --return [--groups N] [--profile fast|normal|wan]
        scripts/bench.sh fleet [--groups N] [--masters 1|3] [--seconds N] [--runs N] [--watchers N] [--json] [FLEET OPTION]...
        scripts/bench.sh mass-failure [--groups N] [--fault join,upgrade,kills,site] [--masters 1|3] [--sentinel] [FLEET OPTION]...
        scripts/bench.sh growth [--groups 1,10,100,1000,2500] [--runs N] [--chart FILE] [FLEET OPTION]...
@@ -188,6 +189,14 @@ case $command in
     run_java benchmarks org.haarbiter.bench.RedisClusterBench "$@"
     ;;
   site)
+    if [ "${1:-}" = --return ]; then
+      shift
+      need_build_tools
+      "$home/scripts/install-servers.sh" mysql mariadb bind >&2
+      build
+      run_java benchmarks org.haarbiter.bench.SiteReturnBench "$@"
+      exit
+    fi
     need_build_tools
     "$home/scripts/install-servers.sh" mariadb bind >&2
     build
