@@ -8,7 +8,9 @@ usage() {
   cat <<'EOF'
 usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasticsearch]
                                  [--fault kill|hang|partition|power-loss|switchover] [--client dns|vip|any|sentinel] [--members N] [--rate WRITES_PER_SECOND] [--wait REPLICAS]
-                                 [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline sentinel|script|containers] [--watchers N] [--json]
+                                 [--profile fast|normal|wan] [--warm] [--nodes N] [--embedded-dns] [--baseline script|containers] [--watchers N] [--json]
+       scripts/bench.sh peers [--peer NAME,...] [--engine mysql|redis] [--settings NAME,...] [--fault kill,hang,partition] [--runs N]
+                              [--orchestrator PATH] [--results FILE [--report-only]] [--chart FILE] [--page FILE] [--json]
        scripts/bench.sh masters [--runs N] [--load-seconds N] [--profile fast|normal|wan] [--json]
        scripts/bench.sh idle [--engine mysql|mariadb] [--profile fast|normal|wan] [--shared GROUPS] [--settle SECONDS] [--seconds SECONDS] [--json]
        scripts/bench.sh faults [--rounds N] [--seed S] [--scenario NAME]... [--engine mysql|mariadb|redis]
@@ -41,14 +43,21 @@ usage: scripts/bench.sh failover [--runs N] [--engine mysql|mariadb|redis|elasti
                --warm           Reuse the processes and discard three warm-up failovers. Results are better than in production.
                --client vip     Alternate between a client of the virtual IP and one of the DNS name, N runs each. Each server's host is
                                 a network namespace (needs root and IPv6).
-               --baseline sentinel
-                                Repeat the runs with Redis Sentinel at down-after-milliseconds 5000, 1000 and 500. The client is then
-                                "any", and each fault lasts 10 s, so that the client also sees the recovery.
                --baseline script
                                 Also switch the SQL servers with a script that has no quorum and no log, as a baseline.
                --baseline containers
                                 Repeat the runs with the same group of three in the containers of compose.yaml, with sidecar agents.
                --watchers N     Repeat the runs while N clients poll the group's status.
+  peers      Runs the arbiter and its peers on the same servers, with the same client and faults (needs root; about 40 minutes). The
+             names are arbiter, sentinel, redis-cluster, mha, group-replication and orchestrator. Each peer runs at its defaults and
+             tuned. Prints one table of outages, acknowledged writes lost and time with two writers, in which a peer that is not
+             installed is "not run". Exits with 1 if a run fails, or if the arbiter breaks a guarantee.
+               --orchestrator PATH
+                                The orchestrator program, which is not installed for you.
+               --settings NAME  defaults, tuned, or for Sentinel also tuned-min-replicas.
+               --results FILE   Keep the results in this JSON file. A run replaces only what it measures; --report-only measures nothing.
+               --chart FILE     Write the chart as SVG.
+               --page FILE      Replace the table of peers in this Markdown page.
   masters    Times N elections (default 10), after the second master starts and after the leader is killed. Then counts leader
              changes while all CPUs are busy for 180 s (--load-seconds).
   idle       Prints the CPU time and memory of each master and agent of an idle group. With --shared, one more agent process
@@ -150,6 +159,15 @@ case $command in
     else
       run_java benchmarks org.haarbiter.bench.FailoverBench "$@"
     fi
+    ;;
+  peers)
+    need_build_tools
+    if [[ " $* " != *" --report-only "* ]]; then
+      "$home/scripts/install-servers.sh" mysql redis bind >&2
+      "$home/scripts/install-servers.sh" mysql-8 mha >&2 || say "continuing without the peers that could not be installed" >&2
+    fi
+    build >&2
+    run_java benchmarks org.haarbiter.bench.peers.PeersBench "$@"
     ;;
   masters)
     need_build_tools

@@ -2,7 +2,7 @@
 # Installs the servers for the demo, the benchmarks and the integration tests: MySQL, MariaDB, Redis, Elasticsearch, RocketMQ, BIND, Knot DNS,
 # PowerDNS, HAProxy, nginx, Prometheus, Alertmanager, non-Java clients and a few tools for the testkit. Idempotent: installed servers need no network.
 #
-#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [containers] [faketime] [dnsperf]   (default: all but the last three)
+#   scripts/install-servers.sh [mysql] [mysql-8] [mariadb] [postgresql] [redis] [redis-newest] [elasticsearch] [rocketmq] [middleware] [bind] [knot] [powerdns] [haproxy] [nginx] [keepalived] [consul] [prometheus] [browser] [systemd] [clients] [node] [containers] [faketime] [dnsperf] [mha]   (default: all but the last four)
 #
 # Existing servers are used: a server named by HA_MYSQLD, HA_MARIADBD, HA_REDIS_SERVER, HA_NAMED, HA_KNOTD, HA_PDNS_SERVER or HA_HAPROXY, or found
 # on PATH, when it is new enough (MySQL 8.0.27, MariaDB 10.11, Redis 7.0, Knot 3.0, PowerDNS 4.3, HAProxy 2.4), and the Elasticsearch 8.0 or newer in the directory HA_ELASTICSEARCH.
@@ -514,6 +514,11 @@ install_dnsperf() {
   on_path dnsperf >/dev/null || apt_install dnsperf
 }
 
+# Master High Availability, which needs mysql-8: bench.sh peers only.
+install_mha() {
+  on_path masterha_manager >/dev/null || apt_install mha4mysql-manager mha4mysql-node
+}
+
 install_browser() {
   local missing=()
   on_path chromium >/dev/null || missing+=(chromium)
@@ -542,8 +547,8 @@ trap restore_services EXIT
 [ $# -gt 0 ] || set -- mysql mysql-8 mariadb postgresql redis redis-newest elasticsearch rocketmq middleware bind knot powerdns haproxy nginx keepalived consul prometheus browser systemd clients node
 for what in "$@"; do
   case $what in
-    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | containers | faketime | dnsperf) ;;
-    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, containers, faketime or dnsperf)." ;;
+    mysql | mysql-8 | mariadb | postgresql | redis | redis-newest | elasticsearch | rocketmq | middleware | bind | knot | powerdns | haproxy | nginx | keepalived | consul | prometheus | browser | systemd | clients | node | containers | faketime | dnsperf | mha) ;;
+    *) fail "unknown server '$what' (must be mysql, mysql-8, mariadb, postgresql, redis, redis-newest, elasticsearch, rocketmq, middleware, bind, knot, powerdns, haproxy, nginx, keepalived, consul, prometheus, browser, systemd, clients, node, containers, faketime, dnsperf or mha)." ;;
   esac
 done
 for what in "$@"; do

@@ -31,7 +31,6 @@ import org.haarbiter.testkit.cluster.Fault;
 import org.haarbiter.testkit.cluster.HaSystem;
 import org.haarbiter.testkit.cluster.HactlRunner;
 import org.haarbiter.testkit.cluster.PollingClients;
-import org.haarbiter.testkit.cluster.SentinelSystem;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 import org.haarbiter.testkit.cluster.WorkDirectories;
@@ -56,14 +55,6 @@ public final class FailoverBench implements Callable<Integer> {
     private static final int DEFAULT_MEMBERS = 4;
     /** The time within which a partitioned server is either made read-only or killed. */
     private static final Duration FENCE_TIMEOUT = Duration.ofSeconds(5);
-
-    /**
-     * The values of Sentinel's {@code down-after-milliseconds} to compare, from a common setting to the most
-     * aggressive.
-     */
-    private static final List<Integer> DOWN_AFTER_MILLIS = List.of(5_000, 1_000, 500);
-
-    private static final Duration FAULT_DURATION = Duration.ofSeconds(10);
 
     private long runCount;
 
@@ -130,15 +121,12 @@ public final class FailoverBench implements Callable<Integer> {
             names = "--baseline",
             paramLabel = "NAME",
             converter = BaselineConverter.class,
-            description = "sentinel: repeat the runs with Redis Sentinel, with down-after-milliseconds 5000, 1000"
-                    + " and 500. Faults then last 10 s, and the client runs until the server has been back for 20 s; in a"
-                    + " partition a second client is on the primary's side. script: fail over mysql or mariadb with a plain script"
+            description = "script: fail over mysql or mariadb with a plain script"
                     + " (no quorum, leases or log), which shows the lower bound on this machine. containers: repeat the runs"
                     + " with a group of three in the containers of compose.yaml")
     private @Nullable Baseline baseline;
 
     private enum Baseline {
-        SENTINEL,
         SCRIPT,
         CONTAINERS
     }
@@ -210,17 +198,6 @@ public final class FailoverBench implements Callable<Integer> {
                     runFailovers(cluster, system, system.label(), system::heal, series);
                 }
             }));
-        }
-        if (baseline == Baseline.SENTINEL) {
-            for (int downAfter : DOWN_AFTER_MILLIS) {
-                allSeries.add(measure((cluster, series) -> {
-                    DatabaseServer primary = cluster.awaitPrimary(START_TIMEOUT);
-                    SentinelSystem.replaceArbiter(cluster);
-                    try (SentinelSystem system = SentinelSystem.start(cluster, primary, downAfter)) {
-                        runFailovers(cluster, system, system.label(), failedServer -> {}, series);
-                    }
-                }));
-            }
         }
         if (baseline == Baseline.CONTAINERS) {
             allSeries.add(measureContainers());
@@ -314,7 +291,7 @@ public final class FailoverBench implements Callable<Integer> {
     }
 
     private int warmUps() {
-        return !warm ? 0 : baseline == Baseline.SENTINEL ? 1 : WARM_UPS;
+        return warm ? WARM_UPS : 0;
     }
 
     private String conditions() {
@@ -351,13 +328,6 @@ public final class FailoverBench implements Callable<Integer> {
             return Optional.of(
                     "--baseline script: supports only a killed mysql or mariadb primary, and clients that try every member"
                             + " (requires --fault kill and --client any)");
-        }
-        if (baseline == Baseline.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
-            return Optional.of("--baseline sentinel: supports only redis (--engine is " + engine.label() + ")");
-        }
-        if (baseline == Baseline.SENTINEL && client == FailoverRun.Client.DNS) {
-            return Optional.of(
-                    "--client dns: Sentinel publishes nothing in DNS (must be any or sentinel with --baseline)");
         }
         if (client == FailoverRun.Client.SENTINEL && engine != TestClusterSpec.Engine.REDIS) {
             return Optional.of(
@@ -432,10 +402,7 @@ public final class FailoverBench implements Callable<Integer> {
                             series.client,
                             Demo.writeClient(cluster, waitReplicas),
                             rate,
-                            ++runCount * FailoverRun.IDS_PER_RUN,
-                            baseline != Baseline.SENTINEL || fault == Fault.SWITCHOVER
-                                    ? Duration.ZERO
-                                    : FAULT_DURATION));
+                            ++runCount * FailoverRun.IDS_PER_RUN));
             series.lostWrites += result.lost();
             series.twoWritersMillis += result.twoWritersMillis();
             if (run <= warmUps) {
@@ -465,8 +432,7 @@ public final class FailoverBench implements Callable<Integer> {
     }
 
     private void recover(TestCluster cluster, String failedServer) throws IOException, InterruptedException {
-        if (fault == Fault.SWITCHOVER || baseline == Baseline.SENTINEL) {
-            // The run has already healed the fault.
+        if (fault == Fault.SWITCHOVER) {
             cluster.api().awaitRecovered(TestCluster.GROUP, cluster.spec().members(), START_TIMEOUT);
             return;
         }

@@ -31,7 +31,6 @@ import org.haarbiter.testkit.SentinelProcess;
 import org.haarbiter.testkit.WriteWorkload;
 import org.haarbiter.testkit.cluster.ArbiterApi;
 import org.haarbiter.testkit.cluster.Checkout;
-import org.haarbiter.testkit.cluster.SentinelSystem;
 import org.haarbiter.testkit.cluster.TestCluster;
 import org.haarbiter.testkit.cluster.TestClusterSpec;
 
@@ -227,7 +226,7 @@ final class OverloadScenario implements AutoCloseable {
             String name = "sentinel" + downAfter;
             ReplicatedGroup<? extends DatabaseServer> added = cluster.servers()
                     .startUnmanagedGroup(name, FIRST_SENTINEL_GROUP + monitored.size(), TestClusterSpec.Engine.REDIS);
-            SentinelSystem.configureForSentinel(added.servers());
+            SentinelProcess.configureServers(added.servers());
             monitored.add(
                     SentinelProcess.MonitoredGroup.of(name, added.primary().address(), downAfter));
             groups.add(new LoadedGroup(

@@ -92,6 +92,16 @@ public final class SentinelProcess implements AutoCloseable {
                 directory.resolve("output.log"));
     }
 
+    /** Configures running Redis servers as in a typical Sentinel deployment: each restarts in its current role, not fenced. */
+    public static void configureServers(List<? extends DatabaseServer> servers) {
+        for (DatabaseServer server : servers) {
+            // Sentinel rewrites the configuration file only at its first failover.
+            try (Jedis root = ((RedisServer) server).connect(TestAccount.ROOT)) {
+                root.configRewrite();
+            }
+        }
+    }
+
     private Path file() {
         return directory.resolve("sentinel.conf");
     }

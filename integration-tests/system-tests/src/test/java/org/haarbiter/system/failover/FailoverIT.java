@@ -149,7 +149,7 @@ class FailoverIT {
         FailoverRun.Result result = FailoverRun.run(
                 cluster,
                 new ArbiterSystem(cluster),
-                new FailoverRun.Spec(fault, FailoverRun.Client.DNS, client, rate, firstId, Duration.ZERO));
+                new FailoverRun.Spec(fault, FailoverRun.Client.DNS, client, rate, firstId));
         System.out.println(result);
         assertThat(result.outageMillis())
                 .as("the outage, which is infinite if the primary was replaced before the fault")

@@ -26,11 +26,6 @@ public final class FailoverRun {
     /** The size of the ID range reserved for the clients of one run. */
     public static final long IDS_PER_RUN = 1_000_000;
 
-    private static final long SECOND_CLIENT_OFFSET = IDS_PER_RUN / 2;
-
-    /** The time allowed for the HA system to detect that a failed server is back. Sentinel takes 10 to 18 s. */
-    private static final Duration REJOIN_TIME = Duration.ofSeconds(20);
-
     /** How the client finds the primary. */
     public enum Client {
         /** The client resolves the primary's DNS name on each connect. */
@@ -39,7 +34,7 @@ public final class FailoverRun {
         VIP,
         /** The client tries every member. */
         ANY,
-        /** The client queries the masters over the Sentinel protocol, or real Sentinels if they manage the group. */
+        /** The client queries the masters over the Sentinel protocol. */
         SENTINEL;
 
         /** Returns the name used on the command line. */
@@ -83,17 +78,13 @@ public final class FailoverRun {
      * @param dataClient the database client
      * @param writesPerSecond 1 to 20,000
      * @param firstId the first ID to write; the run may use {@link #IDS_PER_RUN} IDs
-     * @param faultDuration how long the fault lasts. The client keeps writing for {@link #REJOIN_TIME} after the fault
-     * is healed, and during a partition a second client writes from the isolated primary's host. If zero, the fault is
-     * not healed, except that a partition or a power loss ends with the run
      */
     public record Spec(
             Fault fault,
             Client client,
             DataClient dataClient,
             int writesPerSecond,
-            long firstId,
-            Duration faultDuration) {}
+            long firstId) {}
 
     /** Runs one failover with the engine's default database client and the test cluster's arbiter. */
     public static Result run(TestCluster cluster, Fault fault, Client client, int writesPerSecond, long firstId)
@@ -101,12 +92,12 @@ public final class FailoverRun {
         return run(
                 cluster,
                 new ArbiterSystem(cluster),
-                new Spec(fault, client, cluster.servers().dataClient(), writesPerSecond, firstId, Duration.ZERO));
+                new Spec(fault, client, cluster.servers().dataClient(), writesPerSecond, firstId));
     }
 
     /**
-     * Runs one failover; the group must be healthy. With a fault duration of zero, a killed or hung server is left in
-     * that state.
+     * Runs one failover; the group must be healthy. A killed or hung server is left in that state; a partition is removed
+     * at the end.
      */
     public static Result run(TestCluster cluster, HaSystem system, Spec spec) throws IOException {
         DatabaseServer oldPrimary = system.awaitRecovered(TIMEOUT);
@@ -116,33 +107,20 @@ public final class FailoverRun {
                 .withHost(cluster.topology().clientHost())
                 .withClient(spec.dataClient());
         WriteWorkload workload = WriteWorkload.start(system.target(spec.client()), config);
-        List<WriteWorkload> workloads = new ArrayList<>(List.of(workload));
-        if (spec.fault() == Fault.PARTITION && !spec.faultDuration().isZero()) {
-            // Add a client on the primary's side of the partition.
-            workloads.add(WriteWorkload.start(
-                    cluster.servers().anyMemberTarget(),
-                    config.withFirstId(spec.firstId() + SECOND_CLIENT_OFFSET)
-                            .withHost(cluster.servers().hostsOf(oldPrimary).get(0))));
-        }
         WriteHistory.Outage outage;
         try {
             workload.awaitAcknowledged(PRE_FAULT_SECONDS * spec.writesPerSecond(), TIMEOUT);
             long faultNanos = System.nanoTime();
             spec.fault().inject(cluster, system, oldPrimary);
             outage = workload.awaitOutageEnd(faultNanos, oldPrimary.address(), TIMEOUT);
-            if (!spec.faultDuration().isZero()) {
-                FaultContext.sleepUntil(faultNanos + spec.faultDuration().toNanos());
-                spec.fault().heal(cluster, oldPrimary);
-                FaultContext.sleepUntil(System.nanoTime() + REJOIN_TIME.toNanos());
-            }
             workload.awaitAcknowledged(workload.history().ids().size() + POST_FAULT_WRITES, TIMEOUT);
         } finally {
-            workloads.forEach(WriteWorkload::close);
+            workload.close();
         }
-        if (spec.fault() == Fault.PARTITION && spec.faultDuration().isZero()) {
+        if (spec.fault() == Fault.PARTITION) {
             cluster.servers().setIsolated(oldPrimary.name(), false);
         }
-        if (spec.fault() == Fault.POWER_LOSS && spec.faultDuration().isZero()) {
+        if (spec.fault() == Fault.POWER_LOSS) {
             spec.fault().heal(cluster, oldPrimary);
         }
         DatabaseServer finalPrimary = system.awaitSettled(TIMEOUT);
@@ -152,9 +130,7 @@ public final class FailoverRun {
         }
         HistoryChecker.CheckResult checkResult = HistoryChecker.check(
                 primaries,
-                workloads.stream()
-                        .flatMap(client -> client.history().acks().stream())
-                        .toList(),
+                workload.history().acks(),
                 List.of(),
                 List.of(),
                 storedIds(cluster, spec, finalPrimary),

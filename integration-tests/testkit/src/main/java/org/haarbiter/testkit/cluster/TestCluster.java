@@ -58,12 +58,30 @@ public final class TestCluster implements AutoCloseable {
     /** As {@link #open(TestClusterSpec)}, with a factory that chooses the version of each MySQL server of the main group. */
     public static TestCluster open(TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory)
             throws IOException, SQLException {
+        return create(spec, cluster -> cluster.start(mysqlFactory));
+    }
+
+    /**
+     * Starts only the hosts and the main group's servers, for another HA system to manage. Does not enable writes or start replication.
+     *
+     * @param settings additional lines for each server's configuration file
+     */
+    public static TestCluster openWithoutArbiter(
+            TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings) throws IOException {
+        return create(spec, cluster -> cluster.servers.start(mysqlFactory, settings));
+    }
+
+    private interface Startup {
+        void start(TestCluster cluster) throws IOException;
+    }
+
+    private static TestCluster create(TestClusterSpec spec, Startup startup) throws IOException {
         Files.createDirectories(spec.workDir());
         TestTopology topology = new TestTopology(spec);
         TestCluster cluster = null;
         try {
             cluster = new TestCluster(spec, topology);
-            cluster.start(mysqlFactory);
+            startup.start(cluster);
             return cluster;
         } catch (IOException | RuntimeException e) {
             if (cluster == null) {

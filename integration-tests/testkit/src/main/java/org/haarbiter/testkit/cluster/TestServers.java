@@ -48,18 +48,28 @@ public final class TestServers {
         return reversed;
     }
 
-    /** Starts the main group. */
+    /** Starts the main group, ready for adoption. */
     void start(Function<ServerSpec, SqlServer> mysqlFactory) throws IOException {
+        start(
+                mysqlFactory,
+                spec.layout() != TestClusterSpec.Layout.VIRTUAL_IP
+                        ? List.of()
+                        : List.of(spec.engine().isSql() ? "bind_address=*" : "bind * ::*"));
+        if (spec.engine() == TestClusterSpec.Engine.REDIS) {
+            // A fenced Redis server has no source, so only a running topology can be adopted.
+            group().enableWritesManually();
+        }
+    }
+
+    /** Starts the main group's servers with additional configuration lines. */
+    void start(Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings) throws IOException {
         List<ServerSpec> servers = new ArrayList<>();
         for (int i = 1; i <= spec.members(); i++) {
             String host = topology.serverHosts(i).get(0);
             HostPort address = new HostPort(topology.address(host, "127.0.1." + i), PORT);
             servers.add(ServerSpec.of(topology.memberName(i), address, i, spec.workDir())
                     .withHost(topology.host(host))
-                    .withSettings(
-                            spec.layout() != TestClusterSpec.Layout.VIRTUAL_IP
-                                    ? List.of()
-                                    : List.of(spec.engine().isSql() ? "bind_address=*" : "bind * ::*")));
+                    .withSettings(settings));
         }
         ReplicatedGroup<? extends DatabaseServer> started = switch (spec.engine()) {
             case MYSQL -> registerSqlGroup(ReplicatedGroup.start(servers, mysqlFactory));
@@ -69,10 +79,6 @@ public final class TestServers {
         };
         group = started;
         resources.add(started);
-        if (spec.engine() == TestClusterSpec.Engine.REDIS) {
-            // A fenced Redis server has no source, so only a running topology can be adopted.
-            started.enableWritesManually();
-        }
     }
 
     /** Creates a member's cluster. Each node has its own address, and its own host if the layout has hosts. */

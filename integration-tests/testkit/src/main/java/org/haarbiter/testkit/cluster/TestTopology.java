@@ -137,6 +137,11 @@ public final class TestTopology {
         return host(CONTROL);
     }
 
+    /** The IP address of {@link #clientHost()}. */
+    public String clientAddress() {
+        return address(CONTROL, "127.0.0.1");
+    }
+
     /** The host on which a site's clients run. Only in the multi-site layout. */
     public VirtualNetwork.Node clientHost(String site) {
         return node(clientHostName(site));

@@ -1,0 +1,45 @@
+package org.haarbiter.system.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Path;
+import org.haarbiter.bench.peers.PeersBench;
+import org.haarbiter.system.RootPrivileges;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+
+/** The benchmark sees a real split brain, so its zeros mean something. */
+@Tag("servers")
+class PeersBenchIT {
+    @Test
+    void partitionUnderSentinelShowsLostWritesAndTwoWriters(@TempDir Path directory) throws IOException {
+        RootPrivileges.assumeNetworkNamespaces();
+        // At its defaults, because tuned settings may fail over needlessly on a busy machine.
+        StringWriter output = new StringWriter();
+        int exitCode = new CommandLine(new PeersBench())
+                .setOut(new PrintWriter(output))
+                .execute(
+                        "--peer=sentinel,orchestrator",
+                        "--settings=defaults",
+                        "--fault=partition",
+                        "--json",
+                        "--results=" + directory.resolve("results.json"));
+        assertThat(exitCode).as(output.toString()).isZero();
+        assertThat(directory.resolve("results.json")).hasContent(output.toString());
+
+        JsonNode results = new ObjectMapper().readTree(output.toString());
+        assertThat(results.at("/0/notRun").asText()).isNotEmpty();
+        assertThat(results.at("/1/version").asText()).matches("Redis Sentinel \\d+\\.\\d+.*");
+        JsonNode run = results.at("/1/runs/0");
+        assertThat(run.get("outageMillis").asLong()).as("at least down-after-milliseconds").isGreaterThan(29_000);
+        assertThat(run.get("lost").asLong()).isPositive().isLessThan(run.get("acknowledged").asLong());
+        assertThat(run.get("twoWritersMillis").asLong()).isPositive();
+    }
+}
