@@ -439,7 +439,11 @@ final class Reconciler {
         return complete || (rebuiltEpoch == goal.epoch() && nowNanos < rebuildNotBeforeNanos)
                 ? null
                 : new Step.Rebuild(
-                        goal.epoch(), Objects.requireNonNull(goal.source()), primaryPosition, hasOwnData(server), goal.rebuildMibPerSecond());
+                        goal.epoch(),
+                        Objects.requireNonNull(goal.source()),
+                        primaryPosition,
+                        hasOwnData(server),
+                        goal.rebuildMibPerSecond());
     }
 
     private @Nullable Step primaryStep(Observation server, long fullResponseNanos, Goal goal, long nowNanos) {

@@ -119,7 +119,8 @@ public sealed interface Step {
      *     replaced its data
      * @param maxMibPerSecond the bandwidth limit of the transfer; 0 for none
      */
-    record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant, int maxMibPerSecond) implements Step {
+    record Rebuild(long epoch, HostPort donor, String primaryPosition, boolean exportErrant, int maxMibPerSecond)
+            implements Step {
         @Override
         public Kind kind() {
             return Kind.REBUILD;

@@ -675,7 +675,8 @@ public final class AgentLoop implements AutoCloseable {
                 }
             }
             engine.rebuild(
-                    step.donor(), step.maxMibPerSecond(),
+                    step.donor(),
+                    step.maxMibPerSecond(),
                     (stage, done, total) -> rebuildProgress = "Rebuilding from " + step.donor() + ": " + stage + ", "
                             + (done >> 20) + (total < 0 ? "" : " of " + (total >> 20)) + " MB.",
                     REBUILD_TIMEOUT);

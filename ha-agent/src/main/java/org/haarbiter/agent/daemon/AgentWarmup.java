@@ -63,7 +63,7 @@ final class AgentWarmup {
     private final AgentCore core = new AgentCore(
             new MemberIdentity(NAME, NAME, NAME, SELF, SELF, true),
             new EngineCapabilities(NAME, PositionKind.MYSQL_GTID, true),
-            new AgentTimeouts(500, 100, 250, 30_000, 1_000, 1_500, LEASE_MILLIS, 10, 0),
+            new AgentTimeouts(500, 100, 250, 30_000, 1_000, 1_500, LEASE_MILLIS, 10, 0, LEASE_MILLIS, 250),
             1,
             EpochStamp.NONE,
             Long.MIN_VALUE,

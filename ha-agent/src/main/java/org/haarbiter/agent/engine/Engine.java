@@ -217,7 +217,8 @@ public interface Engine extends AutoCloseable {
      *
      * @param maxMibPerSecond the limit of the transfer, in MiB/s; 0 for none
      */
-    default void rebuild(HostPort donor, int maxMibPerSecond, ProgressListener progress, Duration timeout) throws EngineException {
+    default void rebuild(HostPort donor, int maxMibPerSecond, ProgressListener progress, Duration timeout)
+            throws EngineException {
         rebuild(donor, progress, timeout);
     }
 

@@ -62,7 +62,8 @@ record GroupDiff(PolicyPatch policy, List<TrafficClassSpec> upserted, List<Strin
                         "catch-up-timeout-millis",
                         currentPolicy.catchUpTimeoutMillis(),
                         desiredPolicy.catchUpTimeoutMillis()),
-                diffPriorities(lines, currentPolicy.promotionPriorities(), desiredPolicy.promotionPriorities()), diffField(lines, "rebuild", currentPolicy.rebuild(), desiredPolicy.rebuild()));
+                diffPriorities(lines, currentPolicy.promotionPriorities(), desiredPolicy.promotionPriorities()),
+                diffField(lines, "rebuild", currentPolicy.rebuild(), desiredPolicy.rebuild()));
         List<TrafficClassSpec> upserted = new ArrayList<>();
         List<String> removed = new ArrayList<>();
         if (desired.trafficClasses() != null) {

@@ -47,9 +47,12 @@ final class GroupFile {
         KILL
     }
 
-    private enum Rebuild { MANUAL, AUTOMATIC }
+    private enum Rebuild {
+        MANUAL,
+        AUTOMATIC
+    }
 
-private enum SitePolicy {
+    private enum SitePolicy {
         ANY,
         PREFER_SAME,
         SAME_ONLY
@@ -107,7 +110,7 @@ private enum SitePolicy {
         putIfNotNull(group, "on-no-sync-replica", policy.onNoSyncReplica());
         putIfNotNull(group, "priority", policy.priority());
         putIfNotNull(group, "drills", policy.drills());
-putIfNotNull(group, "rebuild", policy.rebuild());
+        putIfNotNull(group, "rebuild", policy.rebuild());
         putIfNotNull(group, "site-policy", policy.sitePolicy());
         putIfNotNull(group, "catch-up-timeout-millis", policy.catchUpTimeoutMillis());
         Map<String, Object> members = new LinkedHashMap<>();
@@ -185,7 +188,8 @@ putIfNotNull(group, "rebuild", policy.rebuild());
                         ? Long.valueOf(
                                 section.longAt("catch-up-timeout-millis", 0, PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS))
                         : defaults.catchUpTimeoutMillis(),
-                priorities, section.has("rebuild") ? kebab(section.oneOf("rebuild", Rebuild.class)) : defaults.rebuild());
+                priorities,
+                section.has("rebuild") ? kebab(section.oneOf("rebuild", Rebuild.class)) : defaults.rebuild());
     }
 
     private static SortedMap<String, Long> priorities(SettingsSection group) {

@@ -78,9 +78,12 @@ final class PolicyOptions {
                     "How long a failover waits for a preferred replica to catch up from the most advanced one; 0 disables the catch-up.")
     private @Nullable Long catchUpTimeoutMillis;
 
-    @Option(names = "--rebuild", paramLabel = "POLICY",
-            description = "Who replaces the data of a member that has diverged or is missing purged transactions. manual: an operator,"
-                    + " with hactl rebuild. automatic: the arbiter, after saving the member's errant transactions.")
+    @Option(
+            names = "--rebuild",
+            paramLabel = "POLICY",
+            description =
+                    "Who replaces the data of a member that has diverged or is missing purged transactions. manual: an operator,"
+                            + " with hactl rebuild. automatic: the arbiter, after saving the member's errant transactions.")
     private @Nullable String rebuild;
 
     PolicyPatch toPatch() {
@@ -93,6 +96,7 @@ final class PolicyOptions {
                 drills,
                 sitePolicy,
                 catchUpTimeoutMillis,
-                promotionPriorities == null ? null : new TreeMap<>(promotionPriorities), rebuild);
+                promotionPriorities == null ? null : new TreeMap<>(promotionPriorities),
+                rebuild);
     }
 }

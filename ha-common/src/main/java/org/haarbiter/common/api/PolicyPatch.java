@@ -31,7 +31,8 @@ public record PolicyPatch(
         @Nullable String drills,
         @Nullable String sitePolicy,
         @Nullable Long catchUpTimeoutMillis,
-        @Nullable SortedMap<String, Long> promotionPriorities, @Nullable String rebuild) {
+        @Nullable SortedMap<String, Long> promotionPriorities,
+        @Nullable String rebuild) {
 
     /** The promotion priority of a member that has none configured; the same as Redis's default replica-priority. */
     public static final long DEFAULT_PROMOTION_PRIORITY = 100;

@@ -49,7 +49,8 @@ public record Goal(
         SortedMap<String, HostPort> otherMembers,
         EpochStamp stamp,
         @Nullable PreparationTask task,
-        boolean released, int rebuildMibPerSecond) {
+        boolean released,
+        int rebuildMibPerSecond) {
 
     /** Copies the members. */
     public Goal {
@@ -82,7 +83,10 @@ public record Goal(
                 peers,
                 reason,
                 Collections.emptySortedMap(),
-                EpochStamp.NONE, null, false, 0);
+                EpochStamp.NONE,
+                null,
+                false,
+                0);
     }
 
     /** A copy with these other members. */
@@ -101,7 +105,9 @@ public record Goal(
                 reason,
                 members,
                 stamp,
-                task, released, rebuildMibPerSecond);
+                task,
+                released,
+                rebuildMibPerSecond);
     }
 
     /** A copy with this stamp. */
@@ -120,7 +126,9 @@ public record Goal(
                 reason,
                 otherMembers,
                 newStamp,
-                task, released, rebuildMibPerSecond);
+                task,
+                released,
+                rebuildMibPerSecond);
     }
 
     /** A copy with this primary position. */
@@ -139,7 +147,9 @@ public record Goal(
                 reason,
                 otherMembers,
                 stamp,
-                task, released, rebuildMibPerSecond);
+                task,
+                released,
+                rebuildMibPerSecond);
     }
 
     /** True if the two differ at most in the primary's position. */
@@ -157,7 +167,8 @@ public record Goal(
                 && Objects.equals(otherMembers, other.otherMembers)
                 && stamp.equals(other.stamp)
                 && Objects.equals(task, other.task)
-                && released == other.released && rebuildMibPerSecond == other.rebuildMibPerSecond;
+                && released == other.released
+                && rebuildMibPerSecond == other.rebuildMibPerSecond;
     }
 
     /**
@@ -184,7 +195,9 @@ public record Goal(
                 reason,
                 otherMembers,
                 stamp,
-                newTask, released, rebuildMibPerSecond);
+                newTask,
+                released,
+                rebuildMibPerSecond);
     }
 
     /** A copy with this target position. */
@@ -203,12 +216,30 @@ public record Goal(
                 reason,
                 otherMembers,
                 stamp,
-                task, released, rebuildMibPerSecond);
+                task,
+                released,
+                rebuildMibPerSecond);
     }
 
     /** A copy with this {@link #rebuildMibPerSecond}. */
     public Goal withRebuildLimit(int mibPerSecond) {
-        return new Goal(term, epoch, role, source, targetPosition, leaseMillis, requiredAcks, sendsAcks, primaryPosition, peers, reason, otherMembers, stamp, task, released, mibPerSecond);
+        return new Goal(
+                term,
+                epoch,
+                role,
+                source,
+                targetPosition,
+                leaseMillis,
+                requiredAcks,
+                sendsAcks,
+                primaryPosition,
+                peers,
+                reason,
+                otherMembers,
+                stamp,
+                task,
+                released,
+                mibPerSecond);
     }
 
     /** The goal of a member whose group was released at this epoch. */
@@ -227,6 +258,8 @@ public record Goal(
                 "the group is released",
                 Collections.emptySortedMap(),
                 EpochStamp.NONE,
-                task, true, 0);
+                task,
+                true,
+                0);
     }
 }

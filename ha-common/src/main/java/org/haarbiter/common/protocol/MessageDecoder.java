@@ -383,7 +383,8 @@ public final class MessageDecoder {
                 otherMembers,
                 stamp("goal.stamp", message.getStamp()),
                 message.hasTask() ? task(message.getTask()) : null,
-                message.getReleased(), (int) nonNegative("goal.rebuild_mib_per_second", message.getRebuildMibPerSecond()));
+                message.getReleased(),
+                (int) nonNegative("goal.rebuild_mib_per_second", message.getRebuildMibPerSecond()));
     }
 
     /**

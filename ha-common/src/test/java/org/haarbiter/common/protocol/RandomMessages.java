@@ -172,7 +172,8 @@ public final class RandomMessages {
                 addresses(),
                 stamp(),
                 random.nextBoolean() ? null : task(),
-                random.nextBoolean(), random.nextInt(1_000));
+                random.nextBoolean(),
+                random.nextInt(1_000));
     }
 
     private EpochStamp stamp() {

@@ -242,7 +242,8 @@ final class GroupViewBuilder {
                         Views.label(policy.drills()),
                         policy.promotion().sitePolicy().label(),
                         policy.promotion().catchUpTimeoutMillis(),
-                        policy.promotion().priorities(), Views.label(policy.rebuild())),
+                        policy.promotion().priorities(),
+                        Views.label(policy.rebuild())),
                 classes);
     }
 

@@ -1,9 +1,6 @@
 package org.haarbiter.master.admin;
 
-import org.haarbiter.master.core.rules.RebuildRules;
-import org.haarbiter.master.core.state.AutoRebuild;
 import java.time.Instant;
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -21,11 +18,14 @@ import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.rules.AdoptionRule;
 import org.haarbiter.master.core.rules.LogRecovery;
+import org.haarbiter.master.core.rules.RebuildRules;
 import org.haarbiter.master.core.rules.Remedy;
+import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.OperatorOverrides;
 import org.haarbiter.master.core.state.Phase;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the problems of each member of one group: those of its agent, its server and its replication. */
@@ -37,9 +37,9 @@ final class MemberProblemFinder {
     static final long HIGH_LAG_MILLIS = 10_000;
 
     /** With this many failures, retries are unlikely to help, and an operator is alerted. */
-private static final int CRITICAL_REBUILD_FAILURES = 3;
+    private static final int CRITICAL_REBUILD_FAILURES = 3;
 
-private static final String DISK_FULL_REMEDY = "Free space on its full disk first.";
+    private static final String DISK_FULL_REMEDY = "Free space on its full disk first.";
 
     private final ObservedGroup observed;
     private final String name;
@@ -70,11 +70,11 @@ private static final String DISK_FULL_REMEDY = "Free space on its full disk firs
         List<Problem> found =
                 lastReport == null ? findWithoutReport(member, role) : findInReport(member, recorded, role, lastReport);
         AutoRebuild rebuild = recorded == null ? null : recorded.autoRebuild();
-if (rebuild != null && rebuild.failures() > 0) {
-found = new ArrayList<>(found);
-found.add(rebuildFailedProblem(member, rebuild));
-}
-boolean onlyObserved = AdoptionRule.isObserved(snapshot);
+        if (rebuild != null && rebuild.failures() > 0) {
+            found = new ArrayList<>(found);
+            found.add(rebuildFailedProblem(member, rebuild));
+        }
+        boolean onlyObserved = AdoptionRule.isObserved(snapshot);
         return Views.worstFirst(found.stream()
                 .map(problem -> onlyObserved ? forObservedGroup(problem, lastReport) : problem)
                 .map(problem -> problem.withSubject(member))
@@ -457,7 +457,9 @@ boolean onlyObserved = AdoptionRule.isObserved(snapshot);
         }
         String message =
                 "The member has errant " + report.positionKind().unit() + " that " + primary + " lacks: " + extra + ".";
-        return report.positionKind().resyncsAutomatically() && adoptedGroup.policy().rebuild() == RebuildPolicy.AUTOMATIC && adoptedGroup.members().containsKey(report.member())
+        return report.positionKind().resyncsAutomatically()
+                        && adoptedGroup.policy().rebuild() == RebuildPolicy.AUTOMATIC
+                        && adoptedGroup.members().containsKey(report.member())
                 ? Problem.warning(
                         ProblemCode.ERRANT_TRANSACTIONS,
                         message + " Its agent saves its data and then starts a full resync.",
@@ -475,12 +477,18 @@ boolean onlyObserved = AdoptionRule.isObserved(snapshot);
         }
         String operatorReason = RebuildRules.operatorReason(snapshot, recorded);
         if (!RebuildRules.isEnabled(group)) {
-            String hint = " To have such members rebuilt automatically, run 'hactl group set " + name + " --rebuild automatic --reason ...'.";
-            return operatorReason != null || recorded.donor() != null ? manual : new Remedy(manual.text() + hint, manual.command());
+            String hint = " To have such members rebuilt automatically, run 'hactl group set " + name
+                    + " --rebuild automatic --reason ...'.";
+            return operatorReason != null || recorded.donor() != null
+                    ? manual
+                    : new Remedy(manual.text() + hint, manual.command());
         }
         return operatorReason != null && recorded.donor() == null
                 ? manual.precededBy("It is not rebuilt automatically: " + operatorReason)
-                : new Remedy("The rebuild policy is automatic. If no rebuild starts, see the rule MEMBER_REBUILD in 'hactl why " + name + "'.", "");
+                : new Remedy(
+                        "The rebuild policy is automatic. If no rebuild starts, see the rule MEMBER_REBUILD in 'hactl why "
+                                + name + "'.",
+                        "");
     }
 
     private Problem rebuildFailedProblem(String member, AutoRebuild rebuild) {
@@ -489,10 +497,13 @@ boolean onlyObserved = AdoptionRule.isObserved(snapshot);
                 .problem(
                         ProblemCode.REBUILD_FAILED,
                         rebuild.failures() >= CRITICAL_REBUILD_FAILURES ? Severity.CRITICAL : Severity.WARNING,
-                        Problem.withPeriod(rebuild.failures() + " automatic rebuild(s) failed, the last at " + Instant.ofEpochSecond(rebuild.failedAtMillis() / 1_000) + ": " + rebuild.lastFailure()));
+                        Problem.withPeriod(rebuild.failures() + " automatic rebuild(s) failed, the last at "
+                                + Instant.ofEpochSecond(rebuild.failedAtMillis() / 1_000) + ": "
+                                + rebuild.lastFailure()));
     }
 
-    private Problem purgedProblem(String primary, String member) { return rebuildRemedy("To rebuild the member", member)
+    private Problem purgedProblem(String primary, String member) {
+        return rebuildRemedy("To rebuild the member", member)
                 .problem(
                         ProblemCode.TRANSACTIONS_PURGED,
                         Severity.WARNING,

@@ -195,7 +195,8 @@ public final class MasterNode implements AutoCloseable {
                 settings.decisions().massFailure(),
                 settings.decisions().cooldown(),
                 dnsSettings == null ? MasterSettings.DEFAULT_READ_MAX_LAG_MILLIS : dnsSettings.readMaxLagMillis(),
-                settings.hooks() == null ? HookTimeouts.NONE : settings.hooks().toTimeouts(), settings.decisions().rebuilds());
+                settings.hooks() == null ? HookTimeouts.NONE : settings.hooks().toTimeouts(),
+                settings.decisions().rebuilds());
         this.hooks = settings.hooks() == null ? null : new HookRunner(settings.hooks(), new HookListener());
         this.loop = new MasterLoop(
                 timeouts,

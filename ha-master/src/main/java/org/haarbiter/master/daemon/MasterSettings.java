@@ -1,7 +1,5 @@
 package org.haarbiter.master.daemon;
 
-import org.haarbiter.master.core.observed.RebuildLimits;
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -43,12 +41,14 @@ import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.RebuildLimits;
 import org.haarbiter.master.core.observed.Timeouts;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromotionPolicy;
 import org.haarbiter.master.core.state.QuorumTopology;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.raft.JraftNode;
@@ -142,7 +142,8 @@ public record MasterSettings(
             int drainTimeoutMillis,
             int adoptionDelayMillis,
             MassFailureSettings massFailure,
-            FailoverCooldown cooldown, RebuildLimits rebuilds) {}
+            FailoverCooldown cooldown,
+            RebuildLimits rebuilds) {}
 
     /**
      * The authentication and authorization settings.
@@ -310,7 +311,7 @@ public record MasterSettings(
         Timing timing = Timing.read(root.section("timing"));
         SettingsSection dns = root.section("dns");
         SettingsSection rebuild = root.section("rebuild");
-SettingsSection tls = root.section("tls");
+        SettingsSection tls = root.section("tls");
         SettingsSection access = root.section("access");
         root.check(
                 !tls.isPresent() || access.isPresent(),
@@ -341,7 +342,8 @@ SettingsSection tls = root.section("tls");
                         root.intAt("drain-timeout-millis", 5_000, 100, 600_000),
                         root.intAt("adoption-delay-millis", 2 * timing.heartbeatTimeoutMillis(), 100, 600_000),
                         massFailure(root.section("mass-failure"), timing),
-                        cooldown(root.section("failover-cooldown")), rebuilds(rebuild)),
+                        cooldown(root.section("failover-cooldown")),
+                        rebuilds(rebuild)),
                 dns.isPresent() ? dns(dns) : null,
                 new Security(
                         sentinelCredentials(root),
@@ -500,12 +502,21 @@ SettingsSection tls = root.section("tls");
         RebuildLimits defaults = RebuildLimits.DEFAULTS;
         int slots = section.intAt("max-concurrent", defaults.maxConcurrent(), 1, 10_000);
         int bandwidth = section.intAt("max-mib-per-second", defaults.maxMibPerSecond(), 0, 1_000_000);
-        section.check(bandwidth == 0 || bandwidth >= slots, "max-mib-per-second", bandwidth,
+        section.check(
+                bandwidth == 0 || bandwidth >= slots,
+                "max-mib-per-second",
+                bandwidth,
                 "must be at least " + slots + " (1 for each of max-concurrent), or 0 for no limit");
         // An agent waits 30 s between two rebuilds.
-        int initialMillis = section.intAt("initial-backoff-millis", defaults.initialBackoffMillis(), 30_000, 86_400_000);
-        int maxMillis = section.intAt("max-backoff-millis", Math.max(initialMillis, defaults.maxBackoffMillis()), 30_000, 604_800_000);
-        section.check(maxMillis >= initialMillis, "max-backoff-millis", maxMillis, "must be at least initial-backoff-millis, " + initialMillis);
+        int initialMillis =
+                section.intAt("initial-backoff-millis", defaults.initialBackoffMillis(), 30_000, 86_400_000);
+        int maxMillis = section.intAt(
+                "max-backoff-millis", Math.max(initialMillis, defaults.maxBackoffMillis()), 30_000, 604_800_000);
+        section.check(
+                maxMillis >= initialMillis,
+                "max-backoff-millis",
+                maxMillis,
+                "must be at least initial-backoff-millis, " + initialMillis);
         return new RebuildLimits(slots, bandwidth, initialMillis, maxMillis);
     }
 

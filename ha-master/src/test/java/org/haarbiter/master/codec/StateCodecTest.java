@@ -3,7 +3,6 @@ package org.haarbiter.master.codec;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -48,6 +47,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.PromotionPolicy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.ReportEntries;
 import org.haarbiter.master.core.state.ReportState;
@@ -142,7 +142,8 @@ class StateCodecTest {
                                 NoSyncReplicaPolicy.WAIT,
                                 5,
                                 DrillPolicy.KILL,
-                                new PromotionPolicy(SitePolicy.SAME_ONLY, 7, new TreeMap<>(Map.of("b", 10L))), RebuildPolicy.AUTOMATIC),
+                                new PromotionPolicy(SitePolicy.SAME_ONLY, 7, new TreeMap<>(Map.of("b", 10L))),
+                                RebuildPolicy.AUTOMATIC),
                         "me",
                         "",
                         5),
@@ -234,15 +235,28 @@ class StateCodecTest {
                         "g", 1, "c", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-9", "me", "its host is gone", 6),
                 new MemberEntries.MemberJoined("g", 1, member("c", 3), "again", 6),
                 new MemberEntries.MemberOutOfSync("g", 1, "c", "dead", 6),
-                new MemberEntries.RebuildStarted("g", 1, "c", null, "a", new MemberEntries.RebuildStarted.Limits(4, 50), "me", "diverged", details, 6),
-new MemberEntries.RebuildStopped("g", 1, "c", true, "the donor exited", 6),
-new MemberEntries.RebuildEnded("g", 1, "c", "no transfer is running", 6),
+                new MemberEntries.RebuildStarted(
+                        "g",
+                        1,
+                        "c",
+                        null,
+                        "a",
+                        new MemberEntries.RebuildStarted.Limits(4, 50),
+                        "me",
+                        "diverged",
+                        details,
+                        6),
+                new MemberEntries.RebuildStopped("g", 1, "c", true, "the donor exited", 6),
+                new MemberEntries.RebuildEnded("g", 1, "c", "no transfer is running", 6),
                 new MemberEntries.RebuildStarted(
                         "g",
                         1,
                         "d",
                         member("d", 4, MembershipStatus.OUT_OF_SYNC),
-                        "a", null, "me", "away before",
+                        "a",
+                        null,
+                        "me",
+                        "away before",
                         details,
                         6),
                 new FleetEntries.Paused("g", "me", "work", 7, 0),

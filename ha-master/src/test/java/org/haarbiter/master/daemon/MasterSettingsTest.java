@@ -3,7 +3,6 @@ package org.haarbiter.master.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +25,7 @@ import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.dns.EmbeddedDnsSettings;
 import org.haarbiter.master.hooks.HookSettings;
 import org.haarbiter.master.sentinel.SentinelSettings;
@@ -77,10 +77,13 @@ class MasterSettingsTest {
 
     @Test
     void rebuildBandwidthIsDividedBetweenSlots() throws IOException {
-        MasterSettings.DecisionSettings decisions = read(MASTERS, "m1", "rebuild: {policy: automatic, max-concurrent: 3, max-mib-per-second: 100}").decisions();
+        MasterSettings.DecisionSettings decisions = read(
+                        MASTERS, "m1", "rebuild: {policy: automatic, max-concurrent: 3, max-mib-per-second: 100}")
+                .decisions();
         assertThat(decisions.policies().semiSync().rebuild()).isEqualTo(RebuildPolicy.AUTOMATIC);
         assertThat(decisions.rebuilds().slotMibPerSecond()).isEqualTo(33);
-        assertThatThrownBy(() -> read(MASTERS, "m1", "rebuild: {max-mib-per-second: 3}")).hasMessageContaining("must be at least 4");
+        assertThatThrownBy(() -> read(MASTERS, "m1", "rebuild: {max-mib-per-second: 3}"))
+                .hasMessageContaining("must be at least 4");
     }
 
     @Test

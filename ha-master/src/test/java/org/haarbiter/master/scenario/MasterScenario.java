@@ -228,8 +228,25 @@ final class MasterScenario {
                         requireLeader(line),
                         new AdminCommand.Unfence(GROUP, line.argument(0, "member"), "ann", "it has a new disk"));
             case "prefer" -> submit(requireLeader(line), promotionCommand(line));
-            case "rebuilds" -> submit(requireLeader(line), new AdminCommand.SetPolicy(GROUP, new PolicyPatch(null, null, null, null, null, null, null, null, null, line.argument(0, "rebuild policy")), "ann", "unattended repair"));
-case "drills" -> {
+            case "rebuilds" ->
+                submit(
+                        requireLeader(line),
+                        new AdminCommand.SetPolicy(
+                                GROUP,
+                                new PolicyPatch(
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        null,
+                                        line.argument(0, "rebuild policy")),
+                                "ann",
+                                "unattended repair"));
+            case "drills" -> {
                 line.requireAtMost(1);
                 DrillPolicy drills = line.oneOf(DrillPolicy.class, line.argument(0, "drill policy"), "drill policy");
                 submit(
@@ -245,7 +262,8 @@ case "drills" -> {
                                         drills.name().toLowerCase(Locale.ROOT),
                                         null,
                                         null,
-                                        null, null),
+                                        null,
+                                        null),
                                 "ann",
                                 "failover testing"));
             }
@@ -678,7 +696,8 @@ case "drills" -> {
                                 null,
                                 null,
                                 null,
-                                null, null),
+                                null,
+                                null),
                         "ann",
                         reason);
             case "pause" -> new AdminCommand.Pause(group.isEmpty() ? null : group, null, durationMillis, "ann", reason);
@@ -1079,7 +1098,8 @@ case "drills" -> {
         PreparationTask task = goal.task();
         return goal.role().name().toLowerCase(Locale.ROOT) + " at epoch " + goal.epoch() + " of term " + goal.term()
                 + (goal.source() == null ? "" : ", source " + goal.source().host())
-                + (goal.sendsAcks() ? ", sends acks" : "") + (goal.rebuildMibPerSecond() == 0 ? "" : ", " + goal.rebuildMibPerSecond() + " MiB/s")
+                + (goal.sendsAcks() ? ", sends acks" : "")
+                + (goal.rebuildMibPerSecond() == 0 ? "" : ", " + goal.rebuildMibPerSecond() + " MiB/s")
                 + (goal.targetPosition().isEmpty() ? "" : ", up to " + goal.targetPosition())
                 + (goal.leaseMillis() == 0
                         ? ""

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
-import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.common.scenario.ScenarioLine;
+import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -24,7 +24,8 @@ class RebuildQueueTest extends TenGroupFixture {
     @BeforeEach
     void diverge() {
         for (String group : state.groups().keySet()) {
-            apply(new PolicyEntries.PolicyChanged(group, 1, Policy.LOSSLESS.withRebuild(RebuildPolicy.AUTOMATIC), "ann", "test", 0));
+            apply(new PolicyEntries.PolicyChanged(
+                    group, 1, Policy.LOSSLESS.withRebuild(RebuildPolicy.AUTOMATIC), "ann", "test", 0));
             apply(new MemberEntries.MemberOutOfSync(group, 1, "c", "test", 0));
             agent(new MemberName(group, "c")).set(LINE, "received", "a:1-101");
         }
@@ -42,7 +43,8 @@ class RebuildQueueTest extends TenGroupFixture {
         reachable = name -> !name.equals(new MemberName("g9", "b"));
         advance(5_000);
         assertThat(rebuilding()).containsExactly("g0", "g1", "g2", "g9");
-        assertThat(Objects.requireNonNull(arbiter.goal("g9", "c")).rebuildMibPerSecond()).isEqualTo(50);
+        assertThat(Objects.requireNonNull(arbiter.goal("g9", "c")).rebuildMibPerSecond())
+                .isEqualTo(50);
 
         agent(new MemberName("g1", "c")).set(LINE, "received", "a:1-100");
         advance(2_000);
@@ -59,7 +61,17 @@ class RebuildQueueTest extends TenGroupFixture {
     @Test
     void concurrentProposalsCannotExceedTheLimit() {
         for (String group : state.groups().keySet()) {
-            apply(new MemberEntries.RebuildStarted(group, 1, "c", null, "b", new MemberEntries.RebuildStarted.Limits(4, 50), "test", "test", new TreeMap<>(), 0));
+            apply(new MemberEntries.RebuildStarted(
+                    group,
+                    1,
+                    "c",
+                    null,
+                    "b",
+                    new MemberEntries.RebuildStarted.Limits(4, 50),
+                    "test",
+                    "test",
+                    new TreeMap<>(),
+                    0));
         }
         assertThat(AutoRebuild.slotsInUse(state)).isEqualTo(4);
     }

@@ -311,7 +311,10 @@ final class ScenarioAgent {
                         ProblemCode.REDIS_SENTINEL_ATTACHED,
                         "A Redis Sentinel at " + value + " monitors this server.",
                         ""));
-            case "problem-code" -> problems = value.equals("none") ? List.of() : List.of(Problem.warning(ProblemCode.valueOf(value), "A problem.", ""));
+            case "problem-code" ->
+                problems = value.equals("none")
+                        ? List.of()
+                        : List.of(Problem.warning(ProblemCode.valueOf(value), "A problem.", ""));
             case "warning" -> problems = problems(Severity.WARNING, value);
             case "info" -> problems = problems(Severity.INFO, value);
             case "unreachable" -> setConnectivityFailures(value, ConnectivityFailure.unreachable("connection refused"));

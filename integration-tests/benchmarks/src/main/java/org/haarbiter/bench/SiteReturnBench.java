@@ -14,14 +14,20 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /** Runs {@link SiteReturnScenario}. */
-@Command(name = "site --return", mixinStandardHelpOptions = true, description = "Shows real groups that regain full redundancy without a command after a lost site returns.")
+@Command(
+        name = "site --return",
+        mixinStandardHelpOptions = true,
+        description = "Shows real groups that regain full redundancy without a command after a lost site returns.")
 public final class SiteReturnBench implements Callable<Integer> {
     private static final int MAX_GROUPS = 10;
 
-/** Enough for a transfer to outlast the burst with which MySQL starts. */
-private static final int DATA_MIB = 192;
+    /** Enough for a transfer to outlast the burst with which MySQL starts. */
+    private static final int DATA_MIB = 192;
 
-    @Option(names = "--groups", description = "one MySQL group, and MariaDB for the rest; 1 to 10 (default: ${DEFAULT-VALUE})", defaultValue = "3")
+    @Option(
+            names = "--groups",
+            description = "one MySQL group, and MariaDB for the rest; 1 to 10 (default: ${DEFAULT-VALUE})",
+            defaultValue = "3")
     private int groups = 3;
 
     @Option(names = "--profile", description = "timing profile (default: ${DEFAULT-VALUE})", defaultValue = "normal")
@@ -42,7 +48,9 @@ private static final int DATA_MIB = 192;
             return CommandLine.ExitCode.USAGE;
         }
         Path workDir = WorkDirectories.create("ha-arbiter-bench-");
-        System.out.println("conditions: profile " + profile + ", " + DATA_MIB + " MiB of data in each group, one rebuild at a time; logs are kept in " + workDir + " if a check fails");
+        System.out.println("conditions: profile " + profile + ", " + DATA_MIB
+                + " MiB of data in each group, one rebuild at a time; logs are kept in " + workDir
+                + " if a check fails");
         List<String> violations = SiteReturnScenario.run(groups, DATA_MIB, workDir, profile, System.out::println);
         violations.forEach(violation -> System.out.println("FAILED: " + violation));
         if (!violations.isEmpty()) {

@@ -176,8 +176,7 @@ public final class Demo implements Callable<Integer> {
             FailoverRun.Result result = FailoverRun.run(
                     cluster,
                     new ArbiterSystem(cluster),
-                    new FailoverRun.Spec(
-                            fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), rate, 1));
+                    new FailoverRun.Spec(fault, FailoverRun.Client.DNS, writeClient(cluster, waitReplicas), rate, 1));
             log("the switch and its write outage, as the arbiter logged them:");
             hactl(cluster, "log", TestCluster.GROUP, "--limit", "1");
             log("the group now:");

@@ -935,7 +935,8 @@ final class FaultInjector {
                         null,
                         null,
                         null,
-                        null, null),
+                        null,
+                        null),
                 "operator",
                 "test"));
     }

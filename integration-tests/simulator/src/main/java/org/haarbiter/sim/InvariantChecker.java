@@ -53,9 +53,9 @@ final class InvariantChecker {
     static final String CLONE_ACCEPTED = "26 a clone does not replace its original";
 
     static final String WRITE_ERASED = "27 an automatic rebuild erases no acknowledged write";
-static final String REBUILDS_LIMITED = "28 concurrent rebuilds are limited";
+    static final String REBUILDS_LIMITED = "28 concurrent rebuilds are limited";
 
-private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
+    private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
     private static final long SLOT_TIMEOUT_NANOS = 4_000_000_000L;
     private static final long HEARTBEAT_TIMEOUT_NANOS = 500_000_000;
     private static final long SLACK_NANOS = 100_000_000;
@@ -106,9 +106,8 @@ private static final long REPLICA_WAIT_NANOS = 9_900_000_000L;
         /** Every write that a client saw acknowledged, whether or not a guarantee covered it. */
         final Set<Long> everAcked = new HashSet<>();
 
-/** The subset of {@link #everAcked} from the times when configuration drift had disabled semi-sync. */
-final Set<Long> ackedDuringDrift = new HashSet<>();
-
+        /** The subset of {@link #everAcked} from the times when configuration drift had disabled semi-sync. */
+        final Set<Long> ackedDuringDrift = new HashSet<>();
 
         /** The transactions that restores have erased from a server. */
         final TreeSet<Long> erased = new TreeSet<>();
@@ -165,9 +164,8 @@ final Set<Long> ackedDuringDrift = new HashSet<>();
     private final List<ClusterState> states = new ArrayList<>();
     private final List<Integer> indexes = new ArrayList<>();
 
-/** The agents whose transfers the leader must still count. */
-private final List<SimAgent> rebuilders = new ArrayList<>();
-
+    /** The agents whose transfers the leader must still count. */
+    private final List<SimAgent> rebuilders = new ArrayList<>();
 
     InvariantChecker(World world) {
         this.world = world;
@@ -243,8 +241,10 @@ private final List<SimAgent> rebuilders = new ArrayList<>();
         }
         Group oldGroup = before.group(entry.group());
         Group newGroup = after.group(entry.group());
-        if (world.rebuildsAutomatically() && !stale) { checkRebuildLimit(entry, after); }
-if (newGroup == null || stale) {
+        if (world.rebuildsAutomatically() && !stale) {
+            checkRebuildLimit(entry, after);
+        }
+        if (newGroup == null || stale) {
             return;
         }
         GroupHistory history = history(newGroup.name());
@@ -361,7 +361,8 @@ if (newGroup == null || stale) {
      * long, or if a command or a restore of the masters has taken its slot away.
      */
     private void checkRebuildLimit(LogEntry entry, ClusterState state) {
-        boolean releasedAsIdle = entry instanceof MemberEntries.RebuildEnded ended && !ended.evidence().contains("unreachable");
+        boolean releasedAsIdle = entry instanceof MemberEntries.RebuildEnded ended
+                && !ended.evidence().contains("unreachable");
         rebuilders.removeIf(agent -> {
             Group group = state.group(agent.groupName);
             Member member = group == null ? null : group.members().get(agent.member);
@@ -374,7 +375,9 @@ if (newGroup == null || stale) {
             return true;
         });
         if (entry instanceof MemberEntries.RebuildStarted started && started.limits() != null) {
-            world.groups.stream().filter(group -> group.name.equals(started.group())).forEach(group -> rebuilders.add(group.agent(started.member())));
+            world.groups.stream()
+                    .filter(group -> group.name.equals(started.group()))
+                    .forEach(group -> rebuilders.add(group.agent(started.member())));
         }
         if (rebuilders.size() > RebuildFaults.LIMITS.maxConcurrent()) {
             throw violation(REBUILDS_LIMITED, rebuilders.size() + " automatic rebuilds are running");
@@ -388,8 +391,11 @@ if (newGroup == null || stale) {
             if (server.contains(transaction)
                     && !history.ackedDuringDrift.contains(transaction)
                     && !history.erased.contains(transaction)
-                    && server.group.servers.stream().noneMatch(other -> other != server && other.contains(transaction))) {
-                throw violation(WRITE_ERASED, server.name + " is rebuilt, but has the only copy of " + SimServer.format(transaction));
+                    && server.group.servers.stream()
+                            .noneMatch(other -> other != server && other.contains(transaction))) {
+                throw violation(
+                        WRITE_ERASED,
+                        server.name + " is rebuilt, but has the only copy of " + SimServer.format(transaction));
             }
         }
     }
@@ -649,7 +655,9 @@ if (newGroup == null || stale) {
         SimGroup group = server.group;
         GroupHistory history = history(group.name);
         history.everAcked.add(transaction);
-if (server.semiSyncTampered) { history.ackedDuringDrift.add(transaction); }
+        if (server.semiSyncTampered) {
+            history.ackedDuringDrift.add(transaction);
+        }
         long epoch = history.writerEpochs.getOrDefault(server.name, 0L);
         SimServer promoted = history.lastPromoted;
         Group committed = latestState().group(group.name);
@@ -859,6 +867,9 @@ if (server.semiSyncTampered) { history.ackedDuringDrift.add(transaction); }
             if (replicating
                     && !server.brokenApplier
                     && !group.dns().serving().healthy().contains(server.name)) {
-                return "the read records omit " + server.name + ", although it replicates"; } } return RebuildFaults.pendingRebuild(world, simGroup);
+                return "the read records omit " + server.name + ", although it replicates";
+            }
+        }
+        return RebuildFaults.pendingRebuild(world, simGroup);
     }
 }

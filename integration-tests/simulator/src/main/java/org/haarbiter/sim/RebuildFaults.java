@@ -82,8 +82,13 @@ final class RebuildFaults {
             return heartbeat;
         }
         List<Problem> problems = new ArrayList<>(heartbeat.report().problems());
-        problems.add(Problem.warning(running ? ProblemCode.REBUILD_IN_PROGRESS : ProblemCode.REBUILD_INCOMPLETE, "Rebuild.", ""));
-        return new Heartbeat(heartbeat.session(), heartbeat.sequence(), heartbeat.probedAfterSequence(), heartbeat.report().withProblems(problems));
+        problems.add(Problem.warning(
+                running ? ProblemCode.REBUILD_IN_PROGRESS : ProblemCode.REBUILD_INCOMPLETE, "Rebuild.", ""));
+        return new Heartbeat(
+                heartbeat.session(),
+                heartbeat.sequence(),
+                heartbeat.probedAfterSequence(),
+                heartbeat.report().withProblems(problems));
     }
 
     /** True if the operator leaves this member's rebuild to the leader. */
@@ -93,14 +98,19 @@ final class RebuildFaults {
                 && member.status() == MembershipStatus.OUT_OF_SYNC
                 && (leader == null
                         || leader.arbiter().state().group(group.name()) == null
-                        || RebuildRules.operatorReason(leader.arbiter().snapshot(group.name(), leader.clock(), world.timestampMillis()), member) == null);
+                        || RebuildRules.operatorReason(
+                                        leader.arbiter()
+                                                .snapshot(group.name(), leader.clock(), world.timestampMillis()),
+                                        member)
+                                == null);
     }
 
     /** Names a member that the leader has yet to rebuild; null if there is none. */
     static @Nullable String pendingRebuild(World world, SimGroup simGroup) {
         Group group = Objects.requireNonNull(world.committed(simGroup));
         // An operator's rebuild from a replica with errant transactions never ends, and no other starts meanwhile.
-        if (group.members().values().stream().anyMatch(member -> member.donor() != null && member.autoRebuild() == null)) {
+        if (group.members().values().stream()
+                .anyMatch(member -> member.donor() != null && member.autoRebuild() == null)) {
             return null;
         }
         return group.members().values().stream()

@@ -63,11 +63,10 @@ final class SimAgent extends SimAgentProcess {
     /** Called when a step starts, so that faults can be timed to it. */
     Consumer<Step> onStep = step -> {};
 
-/** Called with the donor when an automatic rebuild starts. */
-Consumer<SimServer> onRebuild = donor -> {};
+    /** Called with the donor when an automatic rebuild starts. */
+    Consumer<SimServer> onRebuild = donor -> {};
 
-private @Nullable RunningStep lastRebuild;
-
+    private @Nullable RunningStep lastRebuild;
 
     /** The latest step that may have changed whether the server is writable. */
     private @Nullable Step lastRoleChange;
@@ -354,8 +353,10 @@ private @Nullable RunningStep lastRebuild;
                             .withPreparation(new PreparationStatus(
                                     task.id(), task.purpose(), List.of(), "", List.of(), List.of())));
         }
-        if (world.rebuildsAutomatically()) { heartbeat = RebuildFaults.withProblems(heartbeat, isRebuilding(), server.rebuilding); }
-SimMaster lastLeader = leader;
+        if (world.rebuildsAutomatically()) {
+            heartbeat = RebuildFaults.withProblems(heartbeat, isRebuilding(), server.rebuilding);
+        }
+        SimMaster lastLeader = leader;
         boolean toLeader = !due && lastLeader != null && lastLeader.isUp();
         world.sendHeartbeat(this, toLeader ? List.of(lastLeader) : world.masters, heartbeat);
     }
@@ -539,8 +540,10 @@ SimMaster lastLeader = leader;
         }
         onStep.accept(step);
         RunningStep running = new RunningStep(agentCore, step, fence ? FENCE_TIMEOUT : COMMAND_TIMEOUT);
-        if (step instanceof Step.Rebuild) { lastRebuild = running; }
-schedule(random.millis(0, fence ? 10 : 15), () -> runStep(running));
+        if (step instanceof Step.Rebuild) {
+            lastRebuild = running;
+        }
+        schedule(random.millis(0, fence ? 10 : 15), () -> runStep(running));
         scheduleTimeout(running, fence);
     }
 
@@ -644,16 +647,16 @@ schedule(random.millis(0, fence ? 10 : 15), () -> runStep(running));
 
     private void rebuild(RunningStep running, Step.Rebuild step) {
         SimServer donor = server.group.serverAt(step.donor());
-    boolean automatic = step.maxMibPerSecond() > 0;
-    if (automatic && donor != null) {
-        if (!server.rebuilding && !world.healed && random.percent(15)) {
-            running.finish("the errant transactions cannot be saved");
-            return;
+        boolean automatic = step.maxMibPerSecond() > 0;
+        if (automatic && donor != null) {
+            if (!server.rebuilding && !world.healed && random.percent(15)) {
+                running.finish("the errant transactions cannot be saved");
+                return;
+            }
+            world.count("rebuild-automatic");
+            world.invariants.checkErasable(server);
+            onRebuild.accept(donor);
         }
-        world.count("rebuild-automatic");
-        world.invariants.checkErasable(server);
-        onRebuild.accept(donor);
-    }
         server.startRebuild();
         world.count("rebuild-started");
         schedule(random.millis(50, automatic ? 1_500 : 600), () -> {

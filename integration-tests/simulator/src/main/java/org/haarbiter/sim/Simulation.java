@@ -1,6 +1,5 @@
 package org.haarbiter.sim;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -20,6 +19,7 @@ import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PromotionPolicy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.jspecify.annotations.Nullable;
 
@@ -105,15 +105,17 @@ public final class Simulation {
         boolean mysql = random.percent(65);
         SeededRandom engineRandom = random.split("engine");
         boolean rebuilds = seed >= RebuildFaults.FIRST_SEED;
-boolean redis = engineRandom.percent(12) && !rebuilds;
+        boolean redis = engineRandom.percent(12) && !rebuilds;
         Policy randomPolicy = randomPolicy(random);
         // Only CatchUpFaults enables the catch-up, so that changes to it do not affect the other seeds.
         Policy policy = (redis ? randomAsyncPolicy(engineRandom) : randomPolicy)
-                .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>())).withRebuild(rebuilds ? RebuildPolicy.AUTOMATIC : RebuildPolicy.MANUAL);
+                .withPromotion(new PromotionPolicy(SitePolicy.ANY, 0, new TreeMap<>()))
+                .withRebuild(rebuilds ? RebuildPolicy.AUTOMATIC : RebuildPolicy.MANUAL);
         boolean lossless = policy.durability() == Durability.LOSSLESS;
         int members = 2 + random.nextInt(4);
         SeededRandom groupsRandom = random.split("mass");
-        int groups = fleetSize > 0 ? fleetSize : groupsRandom.percent(rebuilds ? 50 : 8) ? 2 + groupsRandom.nextInt(4) : 1;
+        int groups =
+                fleetSize > 0 ? fleetSize : groupsRandom.percent(rebuilds ? 50 : 8) ? 2 + groupsRandom.nextInt(4) : 1;
         int initialAcks = random.percent(60) ? -1 : lossless ? random.nextInt(2) : 0;
         World world = new World(
                 new World.Config(
@@ -170,7 +172,8 @@ boolean redis = engineRandom.percent(12) && !rebuilds;
                     random.percent(40) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                     Policy.DEFAULT_PRIORITY,
                     DrillPolicy.KILL,
-                    PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
+                    PromotionPolicy.DEFAULT,
+                    RebuildPolicy.MANUAL);
         }
         return random.percent(50)
                 ? Policy.AVAILABLE
@@ -181,7 +184,8 @@ boolean redis = engineRandom.percent(12) && !rebuilds;
                         NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
-                        PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
+                        PromotionPolicy.DEFAULT,
+                        RebuildPolicy.MANUAL);
     }
 
     private static Policy randomAsyncPolicy(SeededRandom random) {
@@ -194,7 +198,8 @@ boolean redis = engineRandom.percent(12) && !rebuilds;
                         random.percent(70) ? NoSyncReplicaPolicy.DEGRADE : NoSyncReplicaPolicy.WAIT,
                         Policy.DEFAULT_PRIORITY,
                         DrillPolicy.KILL,
-                        PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
+                        PromotionPolicy.DEFAULT,
+                        RebuildPolicy.MANUAL);
     }
 
     private static void runPhases(long seed, World world, SeededRandom random, boolean massFailure) {
@@ -220,8 +225,10 @@ boolean redis = engineRandom.percent(12) && !rebuilds;
         if (ExtraFaults.CATCH_UP.injectedBy(seed)) {
             new CatchUpFaults(world, faults, random.split("catch-up-faults")).start();
         }
-        if (world.rebuildsAutomatically()) { new RebuildFaults(world, faults, random.split("rebuild-faults")).start(); }
-if (massFailure) {
+        if (world.rebuildsAutomatically()) {
+            new RebuildFaults(world, faults, random.split("rebuild-faults")).start();
+        }
+        if (massFailure) {
             faults.injectMassFailure(faultsEndNanos);
         }
         world.start();
@@ -295,8 +302,9 @@ if (massFailure) {
             if (server == primary) {
                 // The server may have been promoted although it had diverged from an earlier primary.
                 server.diverged = false;
-            } else if (RebuildFaults.isLeftToLeader(world, committed, member)) { world.count("rebuild-left-to-leader");
-} else if (server.diverged) {
+            } else if (RebuildFaults.isLeftToLeader(world, committed, member)) {
+                world.count("rebuild-left-to-leader");
+            } else if (server.diverged) {
                 world.count("reprovisioned-diverged");
                 server.provision(primary);
             } else if (member.status() == MembershipStatus.OUT_OF_SYNC

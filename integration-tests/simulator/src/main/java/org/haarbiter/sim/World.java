@@ -1,6 +1,5 @@
 package org.haarbiter.sim;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -28,6 +27,7 @@ import org.haarbiter.master.core.state.LogEntry;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SwitchEntries;
 import org.jspecify.annotations.Nullable;
 
@@ -108,7 +108,8 @@ final class World {
                         : MassFailureSettings.defaults(500),
                 multiGroup ? new FailoverCooldown(300, 1_500, 4_000) : FailoverCooldown.NONE,
                 10_000,
-                HookTimeouts.NONE, RebuildFaults.LIMITS);
+                HookTimeouts.NONE,
+                RebuildFaults.LIMITS);
         this.invariants = new InvariantChecker(this);
         this.dns = new SimDns(this, random.split("dns"));
         this.recoveryRandom = random.split("recovery");
@@ -197,9 +198,11 @@ final class World {
     }
 
     /** True in the seeds of {@link RebuildFaults}. */
-boolean rebuildsAutomatically() { return config.policy().rebuild() == RebuildPolicy.AUTOMATIC; }
+    boolean rebuildsAutomatically() {
+        return config.policy().rebuild() == RebuildPolicy.AUTOMATIC;
+    }
 
-long timestampMillis() {
+    long timestampMillis() {
         return 1_700_000_000_000L + eventQueue.now() / 1_000_000;
     }
 

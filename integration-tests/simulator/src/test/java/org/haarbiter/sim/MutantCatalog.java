@@ -43,8 +43,10 @@ final class MutantCatalog {
     }
 
     /** A mutant that must break the given invariant in groups with automatic rebuilds. */
-    private static Mutant rebuildMutant(String description, String invariant, String file, String original, String replacement) {
-        return new Mutant(description, file, List.of(original, replacement), RebuildFaults.FIRST_SEED, 1, 300, invariant);
+    private static Mutant rebuildMutant(
+            String description, String invariant, String file, String original, String replacement) {
+        return new Mutant(
+                description, file, List.of(original, replacement), RebuildFaults.FIRST_SEED, 1, 300, invariant);
     }
 
     static final List<Mutant> DEFAULTS = List.of(
@@ -55,9 +57,24 @@ final class MutantCatalog {
                     master("GroupTracker"),
                     "arrivedNanos - shortenedNanos",
                     "arrivedNanos - 3 * shortenedNanos"),
-    rebuildMutant("a member is rebuilt automatically after a failover without a lossless proof", InvariantChecker.WRITE_ERASED, master("state/SwitchEntries"), "lossless ? current : current.withoutProof()", "current"),
-    rebuildMutant("a stopped rebuild releases its slot while its agent transfers data", InvariantChecker.REBUILDS_LIMITED, master("rules/RebuildRules"), "&& find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) == null", ""),
-    rebuildMutant("a member whose rebuild was interrupted is never rebuilt again", "liveness", master("rules/RebuildRules"), "? find(report, ProblemCode.REBUILD_INCOMPLETE) != null", "? false"),
+            rebuildMutant(
+                    "a member is rebuilt automatically after a failover without a lossless proof",
+                    InvariantChecker.WRITE_ERASED,
+                    master("state/SwitchEntries"),
+                    "lossless ? current : current.withoutProof()",
+                    "current"),
+            rebuildMutant(
+                    "a stopped rebuild releases its slot while its agent transfers data",
+                    InvariantChecker.REBUILDS_LIMITED,
+                    master("rules/RebuildRules"),
+                    "&& find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) == null",
+                    ""),
+            rebuildMutant(
+                    "a member whose rebuild was interrupted is never rebuilt again",
+                    "liveness",
+                    master("rules/RebuildRules"),
+                    "? find(report, ProblemCode.REBUILD_INCOMPLETE) != null",
+                    "? false"),
             shardMutant(
                     "a Redis Cluster replica is elected before the old primary is fenced",
                     SPLIT_BRAIN,

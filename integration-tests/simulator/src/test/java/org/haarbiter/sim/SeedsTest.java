@@ -24,7 +24,8 @@ class SeedsTest {
 
     @Test
     void automaticRebuildsKeepInvariantsAndRestoreRedundancy() throws InterruptedException {
-        assertThat(SimulatorMain.runSeeds(RebuildFaults.FIRST_SEED, 1, SEEDS / 10, 0, System.out)).isTrue();
+        assertThat(SimulatorMain.runSeeds(RebuildFaults.FIRST_SEED, 1, SEEDS / 10, 0, System.out))
+                .isTrue();
     }
 
     @Test

@@ -22,7 +22,9 @@ class GuaranteeTestsPageTest {
     @Test
     void everySectionOfTheGuaranteesHasARow() throws IOException {
         List<String> links = findAll("(?m)^## (?!Limitations)(.+)$", read("docs/explanation/guarantees.md")).stream()
-                .map(heading -> heading.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9 -]", "").replace(' ', '-'))
+                .map(heading -> heading.toLowerCase(Locale.ROOT)
+                        .replaceAll("[^a-z0-9 -]", "")
+                        .replace(' ', '-'))
                 .toList();
         assertThat(findAll("guarantees\\.md#([\\w-]+)", read(PAGE))).containsAll(links);
     }
@@ -54,10 +56,12 @@ class GuaranteeTestsPageTest {
     private static void assertTestExists(String module, String test) throws IOException {
         String[] names = test.split("#", -1);
         try (Stream<Path> files = Files.walk(Checkout.root().resolve(module).resolve("src/test/java"))) {
-            List<Path> found = files.filter(file -> file.endsWith(names[0] + ".java")).toList();
+            List<Path> found =
+                    files.filter(file -> file.endsWith(names[0] + ".java")).toList();
             assertThat(found).as(names[0] + " in " + module).hasSize(1);
             if (names.length > 1) {
-                assertThat(findAll("(?m)^    void (\\w+)\\(", Files.readString(found.get(0)))).contains(names[1]);
+                assertThat(findAll("(?m)^    void (\\w+)\\(", Files.readString(found.get(0))))
+                        .contains(names[1]);
             }
         }
     }
@@ -67,6 +71,10 @@ class GuaranteeTestsPageTest {
     }
 
     private static List<String> findAll(String regex, String text) {
-        return Pattern.compile(regex).matcher(text).results().map(match -> match.group(1)).toList();
+        return Pattern.compile(regex)
+                .matcher(text)
+                .results()
+                .map(match -> match.group(1))
+                .toList();
     }
 }

@@ -28,10 +28,12 @@ class PeersPageTest {
     void publishedTableAndChartShowThePublishedResults(@TempDir Path directory) throws IOException {
         Path chart = directory.resolve("peers.svg");
         Path results = Checkout.root().resolve("integration-tests/benchmarks/peers.json");
-        assertThat(run("--report-only", "--results=" + results, "--chart=" + chart)).isZero();
+        assertThat(run("--report-only", "--results=" + results, "--chart=" + chart))
+                .isZero();
 
         assertThat(output.toString()).contains("HA Arbiter");
-        assertThat(Files.readString(Checkout.root().resolve("docs/explanation/benchmarks.md"))).contains(output.toString());
+        assertThat(Files.readString(Checkout.root().resolve("docs/explanation/benchmarks.md")))
+                .contains(output.toString());
         assertThat(Checkout.root().resolve("docs/images/peers.svg")).hasSameTextualContentAs(chart);
     }
 
@@ -40,16 +42,30 @@ class PeersPageTest {
         String result = """
                 {"engine": "redis", "peer": "p", "settings": "tuned", "fault": "%s", "version": "P 1", "servers": "Redis 7",
                  "notRun": "%s", "runs": [%s]}""";
-        Path results = Files.writeString(directory.resolve("results.json"), "[" + String.join(",",
-                result.formatted("kill", "", "{\"outageMillis\": null}, {\"outageMillis\": 250, \"lost\": 1200}, {\"outageMillis\": 1500}"),
-                result.formatted("hang", "", "{\"twoWritersMillis\": 9000, \"lost\": 7, \"twoWritersAtEnd\": true}"),
-                result.formatted("hang", "must not replace a measurement", ""),
-                result.formatted("partition", "not installed", "")) + "]");
-        Path page = Files.writeString(directory.resolve("page.md"), "a\n\n| servers | system | settings | old |\n| old |\n\nb\n");
+        Path results = Files.writeString(
+                directory.resolve("results.json"),
+                "["
+                        + String.join(
+                                ",",
+                                result.formatted(
+                                        "kill",
+                                        "",
+                                        "{\"outageMillis\": null}, {\"outageMillis\": 250, \"lost\": 1200}, {\"outageMillis\": 1500}"),
+                                result.formatted(
+                                        "hang",
+                                        "",
+                                        "{\"twoWritersMillis\": 9000, \"lost\": 7, \"twoWritersAtEnd\": true}"),
+                                result.formatted("hang", "must not replace a measurement", ""),
+                                result.formatted("partition", "not installed", ""))
+                        + "]");
+        Path page = Files.writeString(
+                directory.resolve("page.md"), "a\n\n| servers | system | settings | old |\n| old |\n\nb\n");
 
-        assertThat(run("--report-only", "--results=" + results, "--page=" + page)).isZero();
+        assertThat(run("--report-only", "--results=" + results, "--page=" + page))
+                .isZero();
         assertThat(output.toString())
-                .endsWith("| Redis 7 | P 1 | tuned | 1.5 s / 1,200 / 0 | no failover in 60 s / 7+ / 9.0 s+ | not run: not installed |\n");
+                .endsWith(
+                        "| Redis 7 | P 1 | tuned | 1.5 s / 1,200 / 0 | no failover in 60 s / 7+ / 9.0 s+ | not run: not installed |\n");
         assertThat(page).hasContent("a\n\n" + output + "\nb\n");
     }
 

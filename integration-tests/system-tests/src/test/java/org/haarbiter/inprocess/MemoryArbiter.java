@@ -1,6 +1,5 @@
 package org.haarbiter.inprocess;
 
-import org.haarbiter.master.core.observed.RebuildLimits;
 import io.prometheus.client.CollectorRegistry;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -39,6 +38,7 @@ import org.haarbiter.master.core.observed.DefaultPolicies;
 import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
+import org.haarbiter.master.core.observed.RebuildLimits;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
@@ -138,7 +138,8 @@ final class MemoryArbiter implements AutoCloseable {
                         5_000,
                         2 * timing.heartbeatTimeoutMillis(),
                         MassFailureSettings.defaults(timing.heartbeatTimeoutMillis()),
-                        FailoverCooldown.NONE, RebuildLimits.DEFAULTS),
+                        FailoverCooldown.NONE,
+                        RebuildLimits.DEFAULTS),
                 new MasterSettings.Dns(
                         "{group}-rw",
                         "{group}-ro",

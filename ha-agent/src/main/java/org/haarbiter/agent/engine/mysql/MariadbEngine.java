@@ -850,7 +850,8 @@ public final class MariadbEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadline) throws EngineException {
+    void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadline)
+            throws EngineException {
         new MariadbBackupRestore(rebuilds, donor, maxMibPerSecond, tls, progress, deadline).run();
     }
 

@@ -736,7 +736,8 @@ public final class MysqlEngine extends SqlEngine {
     }
 
     @Override
-    void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadline) throws EngineException {
+    void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadline)
+            throws EngineException {
         new MysqlClone(rebuilds, new CloneReplicationControl(), donor, maxMibPerSecond, progress, deadline).run();
     }
 

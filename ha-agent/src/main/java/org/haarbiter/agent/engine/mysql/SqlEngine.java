@@ -166,7 +166,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
             String primaryPosition, ProbeResult probe, ReplicaStatus status, long deadlineNanos) throws EngineException;
 
     /** Does the work of {@link #rebuild}, one call at a time. Writes the marker before it destroys anything, and removes the marker last. */
-    abstract void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadlineNanos) throws EngineException;
+    abstract void replaceData(HostPort donor, int maxMibPerSecond, ProgressListener progress, long deadlineNanos)
+            throws EngineException;
 
     /** Implements {@link #promote}, which has already recorded that the server may be writable. */
     abstract void enableWrites(PromoteRequest request, BooleanSupplier leaseValid, Duration timeout)
@@ -531,7 +532,8 @@ abstract sealed class SqlEngine implements Engine, StatusQueries, ConfigChecker.
     }
 
     @Override
-    public final void rebuild(HostPort donor, int maxMibPerSecond, ProgressListener progress, Duration timeout) throws EngineException {
+    public final void rebuild(HostPort donor, int maxMibPerSecond, ProgressListener progress, Duration timeout)
+            throws EngineException {
         originals.onChannelRemoved();
         rebuilds.rebuild(deadline -> replaceData(donor, maxMibPerSecond, progress, deadline), donor, timeout);
     }

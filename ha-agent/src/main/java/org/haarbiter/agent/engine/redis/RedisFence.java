@@ -71,8 +71,8 @@ final class RedisFence {
             }
         } finally {
             if (alive) {
- restorePriority(target, raised);
-}
+                restorePriority(target, raised);
+            }
             // A fence may be the last thing that this process does.
             connections.changeLog().flush();
         }

@@ -114,7 +114,8 @@ public final class ChangeCommands {
                 CommandArguments.label(to.drills()),
                 CommandArguments.label(to.promotion().sitePolicy()),
                 to.promotion().catchUpTimeoutMillis(),
-                priorities, CommandArguments.label(to.rebuild()));
+                priorities,
+                CommandArguments.label(to.rebuild()));
     }
 
     /** Rejects an undo for which {@link #resolve} has no command. */

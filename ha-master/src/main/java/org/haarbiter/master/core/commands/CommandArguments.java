@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.commands;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.Locale;
 import java.util.SortedMap;
@@ -26,6 +25,7 @@ import org.haarbiter.master.core.state.EndpointCheck;
 import org.haarbiter.master.core.state.EndpointGroup;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.haarbiter.master.core.state.StaticRecords;
 import org.haarbiter.master.core.state.TrafficClass;
@@ -43,7 +43,8 @@ public final class CommandArguments {
             @Nullable Durability durability,
             @Nullable NoSyncReplicaPolicy onNoSyncReplica,
             @Nullable DrillPolicy drills,
-            @Nullable SitePolicy sitePolicy, @Nullable RebuildPolicy rebuild) {}
+            @Nullable SitePolicy sitePolicy,
+            @Nullable RebuildPolicy rebuild) {}
 
     static PolicyModes policyModes(PolicyPatch patch) {
         checkRange("catchUpTimeoutMillis", patch.catchUpTimeoutMillis(), PolicyPatch.MAX_CATCH_UP_TIMEOUT_MILLIS);
@@ -57,7 +58,8 @@ public final class CommandArguments {
                 parseOptionalEnum("durability", patch.durability(), Durability.values()),
                 parseOptionalEnum("onNoSyncReplica", patch.onNoSyncReplica(), NoSyncReplicaPolicy.values()),
                 parseOptionalEnum("drills", patch.drills(), DrillPolicy.values()),
-                parseOptionalEnum("sitePolicy", patch.sitePolicy(), SitePolicy.values()), parseOptionalEnum("rebuild", patch.rebuild(), RebuildPolicy.values()));
+                parseOptionalEnum("sitePolicy", patch.sitePolicy(), SitePolicy.values()),
+                parseOptionalEnum("rebuild", patch.rebuild(), RebuildPolicy.values()));
     }
 
     private static void checkRange(String field, @Nullable Long value, long max) {

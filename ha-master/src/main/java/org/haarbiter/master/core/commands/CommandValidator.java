@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.commands;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedSet;
@@ -28,6 +27,7 @@ import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.Policy;
 import org.haarbiter.master.core.state.PolicyEntries;
 import org.haarbiter.master.core.state.PromotionPolicy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.master.core.state.RegisteredGroup;
 import org.haarbiter.master.core.state.SitePolicy;
 import org.jspecify.annotations.Nullable;
@@ -185,8 +185,10 @@ public final class CommandValidator {
         long priority = patch.priority() == null ? before.priority() : patch.priority();
         DrillPolicy drills = modes.drills() == null ? before.drills() : modes.drills();
         RebuildPolicy rebuild = modes.rebuild() == null ? before.rebuild() : modes.rebuild();
-String problem = Policy.problem(durability, maxLagMillis, maxLagTransactions, priority);
-if (problem == null) { problem = rebuild.problem(kind); }
+        String problem = Policy.problem(durability, maxLagMillis, maxLagTransactions, priority);
+        if (problem == null) {
+            problem = rebuild.problem(kind);
+        }
         if (problem == null && drills == DrillPolicy.KILL && kind.streamed()) {
             problem =
                     "drills: kill is not supported for clustered members, which survive the loss of a node (must be none or switchover)";
@@ -207,7 +209,8 @@ if (problem == null) { problem = rebuild.problem(kind); }
                         modes.onNoSyncReplica() == null ? before.onNoSyncReplica() : modes.onNoSyncReplica(),
                         (int) priority,
                         drills,
-                        applyPromotionChange(before.promotion(), patch, modes.sitePolicy()), rebuild),
+                        applyPromotionChange(before.promotion(), patch, modes.sitePolicy()),
+                        rebuild),
                 "");
     }
 

@@ -1,10 +1,10 @@
 package org.haarbiter.master.core.observed;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.NoSyncReplicaPolicy;
 import org.haarbiter.master.core.state.Policy;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,7 +61,8 @@ public record DefaultPolicies(Policy semiSync, Policy asynchronous, Policy strea
                     asynchronous.onNoSyncReplica(),
                     asynchronous.priority(),
                     asynchronous.drills(),
-                    asynchronous.promotion(), RebuildPolicy.defaultFor(kind));
+                    asynchronous.promotion(),
+                    RebuildPolicy.defaultFor(kind));
         }
         if (kind.streamed()) {
             return streamed.withRebuild(RebuildPolicy.defaultFor(kind));

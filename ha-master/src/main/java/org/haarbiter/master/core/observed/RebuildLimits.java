@@ -20,6 +20,8 @@ public record RebuildLimits(int maxConcurrent, int maxMibPerSecond, int initialB
 
     /** The wait after this number of consecutive failures, in ms. */
     public long backoffMillis(int failures) {
-        return failures == 0 ? 0 : Math.min(maxBackoffMillis, (long) initialBackoffMillis << Math.min(failures - 1, 30));
+        return failures == 0
+                ? 0
+                : Math.min(maxBackoffMillis, (long) initialBackoffMillis << Math.min(failures - 1, 30));
     }
 }

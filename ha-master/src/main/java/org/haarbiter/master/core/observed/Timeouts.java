@@ -30,11 +30,35 @@ public record Timeouts(
         MassFailureSettings massFailure,
         FailoverCooldown cooldown,
         int readMaxLagMillis,
-        HookTimeouts hooks, RebuildLimits rebuilds) {
+        HookTimeouts hooks,
+        RebuildLimits rebuilds) {
 
     /** Uses the default limits on automatic rebuilds. */
-    public Timeouts(int heartbeatTimeoutMillis, int leaseMillis, int maxClockDriftPerMille, int replicaWaitMillis, Waits waits, DefaultPolicies policies, QuorumLossPolicy onQuorumLoss, MassFailureSettings massFailure, FailoverCooldown cooldown, int readMaxLagMillis, HookTimeouts hooks) {
-        this(heartbeatTimeoutMillis, leaseMillis, maxClockDriftPerMille, replicaWaitMillis, waits, policies, onQuorumLoss, massFailure, cooldown, readMaxLagMillis, hooks, RebuildLimits.DEFAULTS);
+    public Timeouts(
+            int heartbeatTimeoutMillis,
+            int leaseMillis,
+            int maxClockDriftPerMille,
+            int replicaWaitMillis,
+            Waits waits,
+            DefaultPolicies policies,
+            QuorumLossPolicy onQuorumLoss,
+            MassFailureSettings massFailure,
+            FailoverCooldown cooldown,
+            int readMaxLagMillis,
+            HookTimeouts hooks) {
+        this(
+                heartbeatTimeoutMillis,
+                leaseMillis,
+                maxClockDriftPerMille,
+                replicaWaitMillis,
+                waits,
+                policies,
+                onQuorumLoss,
+                massFailure,
+                cooldown,
+                readMaxLagMillis,
+                hooks,
+                RebuildLimits.DEFAULTS);
     }
     /**
      * Timeouts and delays of individual steps.
@@ -59,7 +83,8 @@ public record Timeouts(
                 massFailure,
                 cooldown,
                 readMaxLagMillis,
-                hooks, rebuilds);
+                hooks,
+                rebuilds);
     }
 
     /** The lowest possible limit on a candidate's lag, in ms. */

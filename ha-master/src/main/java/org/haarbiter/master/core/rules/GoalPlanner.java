@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.rules;
 
-import org.haarbiter.master.core.state.AutoRebuild;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +20,7 @@ import org.haarbiter.master.core.observed.PositionHistory;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
+import org.haarbiter.master.core.state.AutoRebuild;
 import org.haarbiter.master.core.state.Durability;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.Member;
@@ -160,19 +160,22 @@ public final class GoalPlanner {
         ReceivedReport primary = reports.get(group.primary());
         Member donor = activeDonor(group, member, reports);
         if (donor != null && primary != null) {
-AutoRebuild automatic = member.autoRebuild();
+            AutoRebuild automatic = member.autoRebuild();
             return new Goal(
-                    term,
-                    group.epoch(),
-                    TargetRole.REBUILT,
-                    donor.address(),
-                    lastReport.missesPurgedFrom(primary) ? primary.purged().toString() : "",
-                    0,
-                    0,
-                    false,
-                    primary.report().received(),
-                    PeerList.NONE,
-                    "it is being rebuilt from " + donor.name()).withRebuildLimit(automatic == null ? 0 : automatic.maxMibPerSecond());
+                            term,
+                            group.epoch(),
+                            TargetRole.REBUILT,
+                            donor.address(),
+                            lastReport.missesPurgedFrom(primary)
+                                    ? primary.purged().toString()
+                                    : "",
+                            0,
+                            0,
+                            false,
+                            primary.report().received(),
+                            PeerList.NONE,
+                            "it is being rebuilt from " + donor.name())
+                    .withRebuildLimit(automatic == null ? 0 : automatic.maxMibPerSecond());
         }
         OperatorOverrides.Fenced fenceOverride =
                 group.maintenance().overrides().fenced().get(member.name());
@@ -423,12 +426,17 @@ AutoRebuild automatic = member.autoRebuild();
             return null;
         }
         AutoRebuild automatic = member.autoRebuild();
-if (automatic != null) {
-// The rule that starts an attempt has checked this donor at this epoch, and no other.
-Member donor = group.members().get(desired);
-return automatic.stage() == AutoRebuild.Stage.RUNNING && automatic.epoch() == group.epoch() && donor != null && donor.status() == MembershipStatus.IN_SYNC ? donor : null;
-}
-List<Member> donors = donorsFor(member.name(), group, reports);
+        if (automatic != null) {
+            // The rule that starts an attempt has checked this donor at this epoch, and no other.
+            Member donor = group.members().get(desired);
+            return automatic.stage() == AutoRebuild.Stage.RUNNING
+                            && automatic.epoch() == group.epoch()
+                            && donor != null
+                            && donor.status() == MembershipStatus.IN_SYNC
+                    ? donor
+                    : null;
+        }
+        List<Member> donors = donorsFor(member.name(), group, reports);
         return donors.stream()
                 .filter(donor -> donor.name().equals(desired))
                 .findFirst()

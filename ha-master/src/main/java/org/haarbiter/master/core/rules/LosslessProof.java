@@ -240,7 +240,9 @@ final class LosslessProof {
         }
         List<ReceivedReport> all = new ArrayList<>();
         for (Member member : group.members().values()) {
-            if (isDiscarded(snapshot, member)) { continue; }
+            if (isDiscarded(snapshot, member)) {
+                continue;
+            }
             ReceivedReport lastReport = OldPrimaryFenceCheck.sealedReport(snapshot, member.name());
             if (lastReport == null || lastReport.report().eligibility().empty()) {
                 return null;
@@ -263,7 +265,9 @@ final class LosslessProof {
     /** An automatic rebuild is not an operator's decision to give the data up, so it counts only once the data is incomplete. */
     private static boolean isDiscarded(GroupSnapshot snapshot, Member member) {
         ReceivedReport lastReport = snapshot.reportOf(member.name());
-        return member.autoRebuild() == null ? member.donor() != null : lastReport != null && lastReport.report().rebuilding();
+        return member.autoRebuild() == null
+                ? member.donor() != null
+                : lastReport != null && lastReport.report().rebuilding();
     }
 
     /**

@@ -1,6 +1,5 @@
 package org.haarbiter.master.core.rules;
 
-import org.haarbiter.master.core.state.RebuildPolicy;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.haarbiter.common.model.MemberReport;
@@ -19,6 +18,7 @@ import org.haarbiter.master.core.state.MemberEntries.MemberJoined;
 import org.haarbiter.master.core.state.MemberEntries.MemberOutOfSync;
 import org.haarbiter.master.core.state.MemberEntries.RebuildStarted;
 import org.haarbiter.master.core.state.MembershipStatus;
+import org.haarbiter.master.core.state.RebuildPolicy;
 import org.jspecify.annotations.Nullable;
 
 /** The rules that decide which members count as replicas. */
@@ -373,8 +373,10 @@ final class MembershipRules {
                 || !snapshot.isInState(ServerState.RUNNING, group.primary())) {
             return new Skip("automatic resync does not apply");
         }
-        if (group.policy().rebuild() == RebuildPolicy.MANUAL) { return new Skip("the rebuild policy is manual"); }
-List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
+        if (group.policy().rebuild() == RebuildPolicy.MANUAL) {
+            return new Skip("the rebuild policy is manual");
+        }
+        List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
         for (Member member : group.members().values()) {
             ReceivedReport lastReport = snapshot.reportOf(member.name());
             if (member.status() == MembershipStatus.OUT_OF_SYNC
@@ -394,7 +396,8 @@ List<Member> donors = GoalPlanner.donors(group, snapshot.reports());
                                 group.epoch(),
                                 member.name(),
                                 null,
-                                donors.get(0).name(), null,
+                                donors.get(0).name(),
+                                null,
                                 "rule MEMBER_RESYNC",
                                 reason,
                                 snapshot.evidence(),

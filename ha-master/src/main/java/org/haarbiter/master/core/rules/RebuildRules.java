@@ -42,7 +42,10 @@ public final class RebuildRules {
 
     /** The order of the fleet's queue: groups that lack acks, then those with the fewest replicas. */
     private static final Comparator<GroupSnapshot> LEAST_REDUNDANT_FIRST = Comparator.<GroupSnapshot>comparingInt(
-                    snapshot -> Math.min(0, snapshot.reachableReplicas().size() - snapshot.adopted().requiredAcks()))
+                    snapshot -> Math.min(
+                            0,
+                            snapshot.reachableReplicas().size()
+                                    - snapshot.adopted().requiredAcks()))
             .thenComparingInt(snapshot -> snapshot.reachableReplicas().size())
             .thenComparingInt(snapshot -> snapshot.adopted().policy().priority())
             .thenComparing(GroupSnapshot::name);
@@ -60,7 +63,10 @@ public final class RebuildRules {
     private static Verdict checkGroup(GroupSnapshot snapshot) {
         Group group = snapshot.adopted();
         if (!isEnabled(group)) {
-            return new Skip(group.positionKind().gtidBased() ? "the rebuild policy is manual" : "it applies only to MySQL and MariaDB");
+            return new Skip(
+                    group.positionKind().gtidBased()
+                            ? "the rebuild policy is manual"
+                            : "it applies only to MySQL and MariaDB");
         }
         List<String> reasons = new ArrayList<>();
         for (Member member : group.members().values()) {
@@ -73,19 +79,29 @@ public final class RebuildRules {
                 RebuildLimits limits = snapshot.timeouts().rebuilds();
                 String donor = donors(snapshot, member).get(0).name();
                 return new Fire(
-                        new RebuildStarted(group.name(), group.epoch(), member.name(), null, donor,
+                        new RebuildStarted(
+                                group.name(),
+                                group.epoch(),
+                                member.name(),
+                                null,
+                                donor,
                                 new RebuildStarted.Limits(limits.maxConcurrent(), limits.slotMibPerSecond()),
-                                Rule.MEMBER_REBUILD.actor(), cause, snapshot.evidence(), snapshot.timestampMillis()),
+                                Rule.MEMBER_REBUILD.actor(),
+                                cause,
+                                snapshot.evidence(),
+                                snapshot.timestampMillis()),
                         member.name() + " is rebuilt from " + donor + ": " + cause);
             }
-            reasons.add(member.name() + (member.donor() == null ? " is not rebuilt now: " + reason : " is being rebuilt"));
+            reasons.add(
+                    member.name() + (member.donor() == null ? " is not rebuilt now: " + reason : " is being rebuilt"));
         }
         return new Skip(reasons.isEmpty() ? "no member needs a rebuild" : String.join("; ", reasons));
     }
 
     /** True if these rules rebuild the group's members. */
     public static boolean isEnabled(Group group) {
-        return group.policy().rebuild() == RebuildPolicy.AUTOMATIC && group.positionKind().gtidBased();
+        return group.policy().rebuild() == RebuildPolicy.AUTOMATIC
+                && group.positionKind().gtidBased();
     }
 
     /** Why an out-of-sync member cannot rejoin without a rebuild; null if it can, or if that is unknown. */
@@ -102,7 +118,8 @@ public final class RebuildRules {
             return MembershipRules.errantTransactions(lastReport, primary);
         }
         return lastReport.missesPurgedFrom(primary)
-                ? member.name() + " is missing transactions that " + primary.report().member() + " has purged"
+                ? member.name() + " is missing transactions that "
+                        + primary.report().member() + " has purged"
                 : null;
     }
 
@@ -172,7 +189,8 @@ public final class RebuildRules {
     }
 
     private static boolean isInMaintenance(Group group, Member member) {
-        return group.isOutOfService(member.name()) || group.maintenance().downtimes().containsKey(member.name());
+        return group.isOutOfService(member.name())
+                || group.maintenance().downtimes().containsKey(member.name());
     }
 
     /** Why the positions of the member and the primary cannot be relied on yet; null if they can. */
@@ -182,7 +200,10 @@ public final class RebuildRules {
         if (!(group.phase() instanceof Phase.Steady)) {
             return "a switch is in progress";
         }
-        if (primary == null || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group) || primary.missedMark() != null || primary.report().rebuilding()) {
+        if (primary == null
+                || !SwitchoverInitiator.isPrimaryHealthy(snapshot, group)
+                || primary.missedMark() != null
+                || primary.report().rebuilding()) {
             return group.primary() + " is not known to be writable with all its data";
         }
         ReceivedReport lastReport = snapshot.reportOf(member.name());
@@ -198,7 +219,8 @@ public final class RebuildRules {
                 ? find(report, ProblemCode.REBUILD_INCOMPLETE) != null
                 : lastReport.isFenced(group.epoch()) && report.sealedEpoch() == group.epoch();
         // Transactions of the primary look errant until they are acknowledged and it has reported them.
-        long settledNanos = lastChangeNanos(lastReport) + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
+        long settledNanos =
+                lastChangeNanos(lastReport) + Timeouts.nanos(snapshot.timeouts().heartbeatTimeoutMillis());
         return isFinal && snapshot.probedAfter(settledNanos, primary) ? null : "its position is not final yet";
     }
 
@@ -209,7 +231,9 @@ public final class RebuildRules {
     /** The time since which this leader has sent the current goals to the out-of-sync members. */
     private static long goalChangedNanos(GroupSnapshot snapshot) {
         return Math.max(
-                Math.max(snapshot.timestamps().overridesSinceNanos(), snapshot.timestamps().phaseSinceNanos()),
+                Math.max(
+                        snapshot.timestamps().overridesSinceNanos(),
+                        snapshot.timestamps().phaseSinceNanos()),
                 snapshot.leadership().leaderSinceNanos());
     }
 
@@ -219,8 +243,10 @@ public final class RebuildRules {
             long backoffMillis = snapshot.timeouts().rebuilds().backoffMillis(last.failures());
             long retryAtMillis = last.failedAtMillis() + backoffMillis;
             // Use both clocks: a wall clock that was set back would prolong the wait, but a new leader has no other.
-            if (snapshot.timestampMillis() < retryAtMillis && snapshot.nowNanos() - goalChangedNanos(snapshot) < Timeouts.nanos(backoffMillis)) {
-                return last.failures() + " attempt(s) failed, and the next is due at " + Instant.ofEpochSecond(retryAtMillis / 1_000);
+            if (snapshot.timestampMillis() < retryAtMillis
+                    && snapshot.nowNanos() - goalChangedNanos(snapshot) < Timeouts.nanos(backoffMillis)) {
+                return last.failures() + " attempt(s) failed, and the next is due at "
+                        + Instant.ofEpochSecond(retryAtMillis / 1_000);
             }
         }
         return MembershipRules.backoffReason(snapshot, member.name());
@@ -233,7 +259,8 @@ public final class RebuildRules {
         String failedDonor = last == null || last.failures() == 0 ? "" : last.donor();
         return GoalPlanner.donorsFor(member.name(), group, snapshot.reports()).stream()
                 .filter(donor -> canDonate(snapshot, donor, member))
-                .sorted(Comparator.<Member, Boolean>comparing(donor -> donor.name().equals(failedDonor))
+                .sorted(Comparator.<Member, Boolean>comparing(
+                                donor -> donor.name().equals(failedDonor))
                         .thenComparing(donor -> !donor.site().equals(member.site()))
                         .thenComparing(donor -> donor.name().equals(group.primary())))
                 .toList();
@@ -247,7 +274,11 @@ public final class RebuildRules {
                 || isInMaintenance(group, donor)
                 || report.eligibility().config().settings().containsKey(ConfigSnapshot.UNCLONED_TABLES)
                 || find(report, ProblemCode.BACKUP_PORT_UNAVAILABLE) != null
-                || Objects.requireNonNull(snapshot.reportOf(recipient.name())).report().eligibility().connectivityFailures().containsKey(donor.name())) {
+                || Objects.requireNonNull(snapshot.reportOf(recipient.name()))
+                        .report()
+                        .eligibility()
+                        .connectivityFailures()
+                        .containsKey(donor.name())) {
             return false;
         }
         if (donor.name().equals(group.primary())) {
@@ -255,7 +286,9 @@ public final class RebuildRules {
         }
         // A clone of a replica with errant transactions could not rejoin.
         Position extra = donorReport.errantRelativeTo(Objects.requireNonNull(snapshot.reportOf(group.primary())));
-        return extra.minus(group.committedPart(extra)).isEmpty() && report.lagMillis() <= MAX_DONOR_LAG_MILLIS && !wouldRiskAcks(snapshot, donor);
+        return extra.minus(group.committedPart(extra)).isEmpty()
+                && report.lagMillis() <= MAX_DONOR_LAG_MILLIS
+                && !wouldRiskAcks(snapshot, donor);
     }
 
     /**
@@ -273,7 +306,8 @@ public final class RebuildRules {
         int inUse = AutoRebuild.slotsInUse(snapshot.state());
         int free = snapshot.timeouts().rebuilds().maxConcurrent() - inUse;
         if (free <= 0) {
-            return "the rebuild is queued: " + inUse + " automatic rebuild(s) are running, which is the concurrency limit";
+            return "the rebuild is queued: " + inUse
+                    + " automatic rebuild(s) are running, which is the concurrency limit";
         }
         for (Group other : snapshot.state().groups().values()) {
             if (isEnabled(other) && other.replicas().size() < other.members().size() - 1) {
@@ -309,7 +343,9 @@ public final class RebuildRules {
             if (!(group.phase() instanceof Phase.Steady) && snapshot.phaseNanos() < stallNanos(snapshot)) {
                 return new Skip("a switch is in progress");
             }
-            return rebuild.stage() == AutoRebuild.Stage.RUNNING ? checkRunning(snapshot, member, rebuild) : checkStopping(snapshot, member.name());
+            return rebuild.stage() == AutoRebuild.Stage.RUNNING
+                    ? checkRunning(snapshot, member, rebuild)
+                    : checkStopping(snapshot, member.name());
         }
         return new Skip("no automatic rebuild is running");
     }
@@ -325,9 +361,16 @@ public final class RebuildRules {
             cause = "its donor " + rebuild.donor() + " is no longer in sync";
         }
         return cause == null
-                ? new Skip(member.name() + " is being rebuilt from " + rebuild.donor() + (rebuild.maxMibPerSecond() == 0 ? "" : " at up to " + rebuild.maxMibPerSecond() + " MiB/s"))
+                ? new Skip(member.name() + " is being rebuilt from " + rebuild.donor()
+                        + (rebuild.maxMibPerSecond() == 0 ? "" : " at up to " + rebuild.maxMibPerSecond() + " MiB/s"))
                 : new Fire(
-                        new RebuildStopped(group.name(), group.epoch(), member.name(), failure != null, cause, snapshot.timestampMillis()),
+                        new RebuildStopped(
+                                group.name(),
+                                group.epoch(),
+                                member.name(),
+                                failure != null,
+                                cause,
+                                snapshot.timestampMillis()),
                         "the rebuild of " + member.name() + " is stopped: " + cause);
     }
 
@@ -337,7 +380,9 @@ public final class RebuildRules {
             return "its agent is unreachable";
         }
         ReceivedReport lastReport = snapshot.reportOf(member);
-        if (lastReport == null || !snapshot.isFresh(member) || find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) != null) {
+        if (lastReport == null
+                || !snapshot.isFresh(member)
+                || find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) != null) {
             return null;
         }
         Problem failed = find(lastReport.report(), ProblemCode.AGENT_COMMAND_FAILED);
@@ -345,21 +390,26 @@ public final class RebuildRules {
             return failed.message();
         }
         long idleNanos = snapshot.nowNanos() - Math.max(goalChangedNanos(snapshot), lastChangeNanos(lastReport));
-        return idleNanos >= stallNanos(snapshot) ? "no transfer is running, and it has not rejoined: it is " + snapshot.describe(member, lastReport) : null;
+        return idleNanos >= stallNanos(snapshot)
+                ? "no transfer is running, and it has not rejoined: it is " + snapshot.describe(member, lastReport)
+                : null;
     }
 
     private static Verdict checkStopping(GroupSnapshot snapshot, String member) {
         ReceivedReport lastReport = snapshot.reportOf(member);
         // A dead server is not probed, but it cannot start a transfer either.
-        boolean idle = lastReport != null && snapshot.isFresh(member)
+        boolean idle = lastReport != null
+                && snapshot.isFresh(member)
                 && find(lastReport.report(), ProblemCode.REBUILD_IN_PROGRESS) == null
-                && (snapshot.probedAfter(goalChangedNanos(snapshot), lastReport) || snapshot.nowNanos() - goalChangedNanos(snapshot) >= stallNanos(snapshot));
+                && (snapshot.probedAfter(goalChangedNanos(snapshot), lastReport)
+                        || snapshot.nowNanos() - goalChangedNanos(snapshot) >= stallNanos(snapshot));
         if (!idle && snapshot.nanosSinceHeartbeat(member) < stallNanos(snapshot)) {
             return new Skip(member + " keeps its slot until its agent reports that no transfer is running");
         }
         String evidence = idle ? "no transfer is running" : "its agent is unreachable";
         return new Fire(
-                new RebuildEnded(snapshot.name(), snapshot.adopted().epoch(), member, evidence, snapshot.timestampMillis()),
+                new RebuildEnded(
+                        snapshot.name(), snapshot.adopted().epoch(), member, evidence, snapshot.timestampMillis()),
                 "the rebuild of " + member + " has ended: " + evidence);
     }
 
@@ -368,6 +418,9 @@ public final class RebuildRules {
     }
 
     private static @Nullable Problem find(MemberReport report, ProblemCode code) {
-        return report.problems().stream().filter(problem -> problem.code() == code).findFirst().orElse(null);
+        return report.problems().stream()
+                .filter(problem -> problem.code() == code)
+                .findFirst()
+                .orElse(null);
     }
 }

@@ -27,10 +27,10 @@ public enum Rule {
             "In a switch of a Redis Cluster shard, a replica requests its election, one shard at a time. The election is forced only if the primary's process has exited or, with leases, the primary is fenced. It skips the vote only with leases in every shard, or if an operator accepts data loss.",
             ShardRules::checkElection),
     REBUILD_STOPPED(
-"An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data.",
-RebuildRules::checkStop),
+            "An automatic rebuild is stopped if it fails, and by a switch, a pause, a freeze or a downtime. Its slot is free once its agent transfers no more data.",
+            RebuildRules::checkStop),
 
-COMPLETE(
+    COMPLETE(
             "A switch is complete when the new primary reports that it is writable at the switch's epoch.",
             PromotionRules::checkComplete),
     CANDIDATE_LOST(
@@ -110,10 +110,10 @@ COMPLETE(
             "Once the primary requires more acks, the log records that, and the lossless proof may rely on it.",
             SemiSyncRules::checkIncrease),
     MEMBER_REBUILD(
-"If the group's policy allows it, a MySQL or MariaDB member that has diverged or is missing purged transactions is rebuilt, unless it may have the only copy of an acknowledged write. The groups with the least redundancy get the fleet's slots first.",
-RebuildRules::checkStart),
+            "If the group's policy allows it, a MySQL or MariaDB member that has diverged or is missing purged transactions is rebuilt, unless it may have the only copy of an acknowledged write. The groups with the least redundancy get the fleet's slots first.",
+            RebuildRules::checkStart),
 
-EVACUATE(
+    EVACUATE(
             "A group whose primary is in an evacuated site is switched over to a member in another site.",
             EvacuationRules::checkEvacuate),
     FAILBACK(

@@ -67,7 +67,9 @@ public final class ShardRules {
                     DECREASE_ACKS,
                     SYNC_REPLICAS_LOST,
                     MEMBER_OUT_OF_SYNC,
-                    MEMBER_RESYNC, MEMBER_REBUILD, REBUILD_STOPPED,
+                    MEMBER_RESYNC,
+                    MEMBER_REBUILD,
+                    REBUILD_STOPPED,
                     INCREASE_ACKS -> new Skip("it does not apply to a Redis Cluster shard");
             case PRIMARY_HUNG, UPDATE_LEASE_PEERS ->
                 leased ? null : new Skip("it does not apply to a Redis Cluster shard without leases");

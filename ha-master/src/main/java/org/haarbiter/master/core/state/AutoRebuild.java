@@ -12,7 +12,13 @@ package org.haarbiter.master.core.state;
  * @param failedAtMillis when it failed, by the wall clock of the leader at that time; 0 if none did
  */
 public record AutoRebuild(
-        Stage stage, long epoch, String donor, int maxMibPerSecond, int failures, String lastFailure, long failedAtMillis) {
+        Stage stage,
+        long epoch,
+        String donor,
+        int maxMibPerSecond,
+        int failures,
+        String lastFailure,
+        long failedAtMillis) {
 
     /** The stage of an attempt. */
     public enum Stage {

@@ -23,10 +23,18 @@ public record Member(
         String serverId,
         boolean electable,
         MembershipStatus status,
-        @Nullable String donor, @Nullable AutoRebuild autoRebuild) {
+        @Nullable String donor,
+        @Nullable AutoRebuild autoRebuild) {
 
     /** Creates a member without an automatic rebuild. */
-    public Member(String name, String site, HostPort address, String serverId, boolean electable, MembershipStatus status, @Nullable String donor) {
+    public Member(
+            String name,
+            String site,
+            HostPort address,
+            String serverId,
+            boolean electable,
+            MembershipStatus status,
+            @Nullable String donor) {
         this(name, site, address, serverId, electable, status, donor, null);
     }
 
@@ -44,7 +52,8 @@ public record Member(
                 serverId,
                 electable,
                 newStatus,
-                newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null, newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null);
+                newStatus == MembershipStatus.OUT_OF_SYNC ? donor : null,
+                newStatus == MembershipStatus.OUT_OF_SYNC ? autoRebuild : null);
     }
 
     /** This member at another address. */
@@ -58,7 +67,15 @@ public record Member(
     }
 
     Member withAutoRebuild(AutoRebuild rebuild) {
-        return new Member(name, site, address, serverId, electable, status, rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(), rebuild);
+        return new Member(
+                name,
+                site,
+                address,
+                serverId,
+                electable,
+                status,
+                rebuild.stage() == AutoRebuild.Stage.ENDED ? null : rebuild.donor(),
+                rebuild);
     }
 
     /** This member with a rebuild that has no limits. It replaces an automatic one. */

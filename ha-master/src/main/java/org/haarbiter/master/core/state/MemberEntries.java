@@ -423,7 +423,8 @@ public final class MemberEntries {
             long epoch,
             String member,
             @Nullable Member newMember,
-            String donor, @Nullable Limits limits,
+            String donor,
+            @Nullable Limits limits,
             String actor,
             String reason,
             SortedMap<String, String> evidence,
@@ -453,26 +454,42 @@ public final class MemberEntries {
                 return state;
             }
             // The leader does not order the entries of different groups, or those of the fleet, with each other.
-if (limits != null && (AutoRebuild.slotsInUse(state) >= limits.maxConcurrent() || state.fleetPause() != null || state.changes().freezeAt(timestampMillis) != null)) {
-return state;
-}
-TreeMap<String, String> details = new TreeMap<>(evidence);
+            if (limits != null
+                    && (AutoRebuild.slotsInUse(state) >= limits.maxConcurrent()
+                            || state.fleetPause() != null
+                            || state.changes().freezeAt(timestampMillis) != null)) {
+                return state;
+            }
+            TreeMap<String, String> details = new TreeMap<>(evidence);
             details.put("member", member);
             details.put("donor", donor);
             return state.with(
-                    current.withMember(limits == null ? known.withDonor(donor) : known.withAutoRebuild(nextAttempt(known.autoRebuild(), limits.maxMibPerSecond()))),
+                    current.withMember(
+                            limits == null
+                                    ? known.withDonor(donor)
+                                    : known.withAutoRebuild(
+                                            nextAttempt(known.autoRebuild(), limits.maxMibPerSecond()))),
                     event(
                             index,
                             this,
                             epoch,
                             "rebuild-started",
                             actor,
-                            member + " is being rebuilt from " + donor + ": " + reason, details)); }
+                            member + " is being rebuilt from " + donor + ": " + reason,
+                            details));
+        }
 
         private AutoRebuild nextAttempt(@Nullable AutoRebuild last, int maxMibPerSecond) {
             return last == null
                     ? new AutoRebuild(AutoRebuild.Stage.RUNNING, epoch, donor, maxMibPerSecond, 0, "", 0)
-                    : new AutoRebuild(AutoRebuild.Stage.RUNNING, epoch, donor, maxMibPerSecond, last.failures(), last.lastFailure(), last.failedAtMillis());
+                    : new AutoRebuild(
+                            AutoRebuild.Stage.RUNNING,
+                            epoch,
+                            donor,
+                            maxMibPerSecond,
+                            last.failures(),
+                            last.lastFailure(),
+                            last.failedAtMillis());
         }
     }
 
@@ -482,7 +499,9 @@ TreeMap<String, String> details = new TreeMap<>(evidence);
      * @param failed true if the next attempt must back off
      */
     @LogEntry.Kind("rebuild-stopped")
-    public record RebuildStopped(String group, long epoch, String member, boolean failed, String cause, long timestampMillis) implements AtEpoch {
+    public record RebuildStopped(
+            String group, long epoch, String member, boolean failed, String cause, long timestampMillis)
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group current = state.group(group);
@@ -492,8 +511,14 @@ TreeMap<String, String> details = new TreeMap<>(evidence);
             }
             AutoRebuild stopping = rebuild.withStage(AutoRebuild.Stage.STOPPING);
             return state.with(
-                    current.withMember(current.member(member).withAutoRebuild(failed ? stopping.withFailure(cause, timestampMillis) : stopping)),
-                    event(index, this, epoch, failed ? "rebuild-failed" : "rebuild-stopped", "arbiter",
+                    current.withMember(current.member(member)
+                            .withAutoRebuild(failed ? stopping.withFailure(cause, timestampMillis) : stopping)),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            failed ? "rebuild-failed" : "rebuild-stopped",
+                            "arbiter",
                             "the automatic rebuild of " + member + (failed ? " has failed: " : " is stopped: ") + cause,
                             details("member", member)));
         }
@@ -501,7 +526,8 @@ TreeMap<String, String> details = new TreeMap<>(evidence);
 
     /** A stopped automatic rebuild releases its slot. Applies in any phase. */
     @LogEntry.Kind("rebuild-ended")
-    public record RebuildEnded(String group, long epoch, String member, String evidence, long timestampMillis) implements AtEpoch {
+    public record RebuildEnded(String group, long epoch, String member, String evidence, long timestampMillis)
+            implements AtEpoch {
         @Override
         public ClusterState applyTo(ClusterState state, long index) {
             Group current = state.group(group);
@@ -510,13 +536,22 @@ TreeMap<String, String> details = new TreeMap<>(evidence);
                 return state;
             }
             return state.with(
-                    current.withMember(current.member(member).withAutoRebuild(rebuild.withStage(AutoRebuild.Stage.ENDED))),
-                    event(index, this, epoch, "rebuild-ended", "arbiter", "the rebuild slot of " + member + " is free: " + evidence, details("member", member)));
+                    current.withMember(
+                            current.member(member).withAutoRebuild(rebuild.withStage(AutoRebuild.Stage.ENDED))),
+                    event(
+                            index,
+                            this,
+                            epoch,
+                            "rebuild-ended",
+                            "arbiter",
+                            "the rebuild slot of " + member + " is free: " + evidence,
+                            details("member", member)));
         }
     }
 
     private static @Nullable AutoRebuild autoRebuild(@Nullable Group group, long epoch, String member) {
-        Member known = group == null || group.epoch() != epoch ? null : group.members().get(member);
+        Member known =
+                group == null || group.epoch() != epoch ? null : group.members().get(member);
         return known == null ? null : known.autoRebuild();
     }
 

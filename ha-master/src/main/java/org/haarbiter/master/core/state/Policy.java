@@ -26,7 +26,8 @@ public record Policy(
         NoSyncReplicaPolicy onNoSyncReplica,
         int priority,
         DrillPolicy drills,
-        PromotionPolicy promotion, RebuildPolicy rebuild) {
+        PromotionPolicy promotion,
+        RebuildPolicy rebuild) {
 
     /** The priority of a group that has none configured. */
     public static final int DEFAULT_PRIORITY = 5;
@@ -55,7 +56,8 @@ public record Policy(
                 onNoSyncReplica,
                 priority,
                 DrillPolicy.NONE,
-                PromotionPolicy.DEFAULT, RebuildPolicy.MANUAL);
+                PromotionPolicy.DEFAULT,
+                RebuildPolicy.MANUAL);
     }
 
     /** The reason why these values are not a valid policy; null if they are valid. */
@@ -84,7 +86,8 @@ public record Policy(
 
     /** A copy of this policy with another time limit for a candidate's lag. */
     public Policy withMaxLagMillis(long millis) {
-        return new Policy(durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, rebuild);
+        return new Policy(
+                durability, millis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, rebuild);
     }
 
     /** A copy of this policy with another promotion policy. */
@@ -95,7 +98,8 @@ public record Policy(
 
     /** A copy of this policy with another rebuild policy. */
     public Policy withRebuild(RebuildPolicy newRebuild) {
-        return new Policy(durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, newRebuild);
+        return new Policy(
+                durability, maxLagMillis, maxLagTransactions, onNoSyncReplica, priority, drills, promotion, newRebuild);
     }
 
     /** The durability with its limits, as text for operators. */
@@ -103,7 +107,10 @@ public record Policy(
         return describeDurability(kind)
                 + (priority == DEFAULT_PRIORITY ? "" : ", priority " + priority)
                 + (drills == DrillPolicy.NONE ? "" : ", drills " + drills.name().toLowerCase(Locale.ROOT))
-                + promotion.describe() + (rebuild == RebuildPolicy.defaultFor(kind) ? "" : ", rebuild " + rebuild.name().toLowerCase(Locale.ROOT));
+                + promotion.describe()
+                + (rebuild == RebuildPolicy.defaultFor(kind)
+                        ? ""
+                        : ", rebuild " + rebuild.name().toLowerCase(Locale.ROOT));
     }
 
     private String describeDurability(PositionKind kind) {

@@ -278,7 +278,8 @@ public final class SwitchEntries {
                     hookAfter,
                     null);
             Group next = acceptDataLoss || trigger == Trigger.PRIMARY_RESET ? current.withoutProof() : current;
-return state.with(next.withEpoch(baseEpoch + 1, phase)
+            return state.with(
+                    next.withEpoch(baseEpoch + 1, phase)
                             .withConsecutiveFailovers(consecutiveFailovers)
                             .withPendingHooks(
                                     current.pendingHooks().withStarted(started).withOutage(outage)),
@@ -407,9 +408,12 @@ return state.with(next.withEpoch(baseEpoch + 1, phase)
             if (!selecting) {
                 return state;
             }
-            boolean lossless = current.phase() instanceof Phase.Draining || (current.isLosslessByAcks() && current.commitsWait() && current.primaryTerm().unmanagedAcks().isEmpty());
-Group next = lossless ? current : current.withoutProof();
-// Any member that is not known to be compatible with the candidate may have diverged.
+            boolean lossless = current.phase() instanceof Phase.Draining
+                    || (current.isLosslessByAcks()
+                            && current.commitsWait()
+                            && current.primaryTerm().unmanagedAcks().isEmpty());
+            Group next = lossless ? current : current.withoutProof();
+            // Any member that is not known to be compatible with the candidate may have diverged.
             TreeSet<String> diverged = new TreeSet<>(current.members().keySet());
             diverged.removeAll(compatible);
             diverged.remove(candidate);

@@ -1,9 +1,9 @@
 package org.haarbiter.master.core.state;
 
-import java.util.Set;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -20,16 +20,18 @@ import java.util.TreeSet;
  * @param unproved the members that the group left behind without a lossless proof. Their errant transactions may be
  *     acknowledged writes
  */
-public record WriterHistory(List<String> writers, String lastWritable, SortedSet<String> diverged, SortedSet<String> unproved) {
+public record WriterHistory(
+        List<String> writers, String lastWritable, SortedSet<String> diverged, SortedSet<String> unproved) {
 
     /** A history with unknown writers, in which every transaction counts as confirmed. */
-    public static final WriterHistory UNKNOWN = new WriterHistory(List.of(""), "", Collections.emptySortedSet(), Collections.emptySortedSet());
+    public static final WriterHistory UNKNOWN =
+            new WriterHistory(List.of(""), "", Collections.emptySortedSet(), Collections.emptySortedSet());
 
     /** Copies the collections. */
     public WriterHistory {
         writers = List.copyOf(writers);
         diverged = Collections.unmodifiableSortedSet(new TreeSet<>(diverged));
-unproved = Collections.unmodifiableSortedSet(new TreeSet<>(unproved));
+        unproved = Collections.unmodifiableSortedSet(new TreeSet<>(unproved));
     }
 
     /** The history of a newly adopted group. Out-of-sync members may have diverged long before. */
@@ -65,20 +67,21 @@ unproved = Collections.unmodifiableSortedSet(new TreeSet<>(unproved));
         all.remove(writer);
         all.add(writer);
         TreeSet<String> stillUnproved = new TreeSet<>(unproved);
-stillUnproved.retainAll(newDiverged);
-return new WriterHistory(all, lastWritable, newDiverged, stillUnproved); }
+        stillUnproved.retainAll(newDiverged);
+        return new WriterHistory(all, lastWritable, newDiverged, stillUnproved);
+    }
 
-/** The history during a switch that may lose acknowledged writes. Its candidate selection clears the compatible members. */
-WriterHistory withoutProof(Set<String> members) {
-return new WriterHistory(writers, lastWritable, diverged, new TreeSet<>(members));
-}
+    /** The history during a switch that may lose acknowledged writes. Its candidate selection clears the compatible members. */
+    WriterHistory withoutProof(Set<String> members) {
+        return new WriterHistory(writers, lastWritable, diverged, new TreeSet<>(members));
+    }
 
     WriterHistory withJoined(String member) {
         TreeSet<String> remaining = new TreeSet<>(diverged);
         remaining.remove(member);
         TreeSet<String> stillUnproved = new TreeSet<>(unproved);
-stillUnproved.remove(member);
-return new WriterHistory(writers, lastWritable, remaining, stillUnproved);
+        stillUnproved.remove(member);
+        return new WriterHistory(writers, lastWritable, remaining, stillUnproved);
     }
 
     /** True if all writers are known. Transactions from other servers were then not confirmed to any client. */

@@ -23,7 +23,9 @@ record ArbiterPeer(Engine engine) implements PeerSystem {
 
     @Override
     public String version() throws IOException, InterruptedException {
-        return "HA Arbiter " + Testbed.output(List.of(Checkout.launcher("hactl"), "--version")).replaceFirst("^\\D*(\\S+).*", "$1");
+        return "HA Arbiter "
+                + Testbed.output(List.of(Checkout.launcher("hactl"), "--version"))
+                        .replaceFirst("^\\D*(\\S+).*", "$1");
     }
 
     @Override

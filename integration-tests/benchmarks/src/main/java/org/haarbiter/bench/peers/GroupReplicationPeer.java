@@ -65,7 +65,8 @@ record GroupReplicationPeer(boolean tuned) implements PeerSystem {
                 statement.execute("SET GLOBAL group_replication_bootstrap_group=OFF");
             }
         }
-        String online = "SELECT COUNT(*) FROM performance_schema.replication_group_members WHERE member_state = 'ONLINE'";
+        String online =
+                "SELECT COUNT(*) FROM performance_schema.replication_group_members WHERE member_state = 'ONLINE'";
         Polling.await("all members are online", Testbed.START_TIMEOUT)
                 .pollInterval(Duration.ofMillis(200))
                 .until(() -> Integer.parseInt(primary.queryAsRoot(online)) == servers.size());

@@ -54,8 +54,11 @@ record MhaPeer(boolean tuned) implements PeerSystem {
         // MHA looks for the applier's old state names in the process list, and would wait forever for the new ones.
         TestCluster cluster = testbed.startMysqlReplication(tuned, "terminology_use_previous=BEFORE_8_0_26");
         // MHA repoints replicas without the public key that caching_sha2_password needs.
-        cluster.servers().sqlGroup().primary().executeAsRoot("ALTER USER %s IDENTIFIED WITH mysql_native_password BY '%s'"
-                .formatted(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()));
+        cluster.servers()
+                .sqlGroup()
+                .primary()
+                .executeAsRoot("ALTER USER %s IDENTIFIED WITH mysql_native_password BY '%s'"
+                        .formatted(TestAccount.REPLICATION.user(), TestAccount.REPLICATION.password()));
 
         StringBuilder settings = new StringBuilder("""
                 [server default]
@@ -65,19 +68,26 @@ record MhaPeer(boolean tuned) implements PeerSystem {
                 repl_password=%s
                 manager_workdir=%s
                 """.formatted(
-                TestAccount.ROOT.user(),
-                TestAccount.ROOT.password(),
-                TestAccount.REPLICATION.user(),
-                TestAccount.REPLICATION.password(),
-                testbed.workDir()));
+                        TestAccount.ROOT.user(),
+                        TestAccount.ROOT.password(),
+                        TestAccount.REPLICATION.user(),
+                        TestAccount.REPLICATION.password(),
+                        testbed.workDir()));
         settings.append(tuned ? "ping_interval=1\nssh_connection_timeout=1\n" : "");
         for (SqlServer server : cluster.servers().sqlGroup().servers()) {
-            settings.append("[server" + server.serverId() + "]\nhostname=" + server.address().host() + "\nport="
-                    + server.address().port() + "\n");
+            settings.append("[server" + server.serverId() + "]\nhostname="
+                    + server.address().host() + "\nport=" + server.address().port() + "\n");
         }
         Path file = Files.writeString(testbed.workDir().resolve("mha.conf"), settings);
 
-        ChildProcess manager = testbed.startProcess(cluster, "mha", "perl", "-e", LAUNCHER, ServerBinaries.onPath(MANAGER).toString(), "--conf=" + file);
+        ChildProcess manager = testbed.startProcess(
+                cluster,
+                "mha",
+                "perl",
+                "-e",
+                LAUNCHER,
+                ServerBinaries.onPath(MANAGER).toString(),
+                "--conf=" + file);
         Polling.await("MHA monitors the primary", Testbed.START_TIMEOUT)
                 .pollInterval(Duration.ofMillis(100))
                 .until(() -> !manager.isAlive() || manager.logTail().contains("Ping(SELECT) succeeded"));

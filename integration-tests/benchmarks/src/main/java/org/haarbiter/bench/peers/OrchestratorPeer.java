@@ -48,16 +48,26 @@ record OrchestratorPeer(boolean tuned, @Nullable Path program) implements PeerSy
         TestCluster cluster = testbed.startMysqlReplication(tuned);
         String address = cluster.topology().clientAddress() + ":13000";
         Map<String, Object> settings = new TreeMap<>(Map.of(
-                "ListenAddress", address,
-                "BackendDB", "sqlite",
-                "SQLite3DataFile", testbed.workDir().resolve("orchestrator.db").toString(),
-                "MySQLTopologyUser", TestAccount.ROOT.user(),
-                "MySQLTopologyPassword", TestAccount.ROOT.password(),
-                "HostnameResolveMethod", "none",
-                "MySQLHostnameResolveMethod", "@@report_host",
-                "DiscoverByShowSlaveHosts", true,
-                "DiscoverySeeds", cluster.servers().addresses().stream().map(Object::toString).toList(),
-                "RecoverMasterClusterFilters", List.of("*")));
+                "ListenAddress",
+                address,
+                "BackendDB",
+                "sqlite",
+                "SQLite3DataFile",
+                testbed.workDir().resolve("orchestrator.db").toString(),
+                "MySQLTopologyUser",
+                TestAccount.ROOT.user(),
+                "MySQLTopologyPassword",
+                TestAccount.ROOT.password(),
+                "HostnameResolveMethod",
+                "none",
+                "MySQLHostnameResolveMethod",
+                "@@report_host",
+                "DiscoverByShowSlaveHosts",
+                true,
+                "DiscoverySeeds",
+                cluster.servers().addresses().stream().map(Object::toString).toList(),
+                "RecoverMasterClusterFilters",
+                List.of("*")));
         if (tuned) {
             settings.putAll(Map.of(
                     "InstancePollSeconds", 1,
@@ -68,12 +78,15 @@ record OrchestratorPeer(boolean tuned, @Nullable Path program) implements PeerSy
         Path file = testbed.workDir().resolve("orchestrator.conf");
         new ObjectMapper().writeValue(file.toFile(), settings);
 
-        ChildProcess process = testbed.startProcess(cluster, "orchestrator", path(), "--verbose", "--config", file.toString(), "http");
+        ChildProcess process =
+                testbed.startProcess(cluster, "orchestrator", path(), "--verbose", "--config", file.toString(), "http");
         List<String> query = new ArrayList<>(cluster.topology().clientHost().commandPrefix());
-        query.addAll(List.of("curl", "--silent", "--noproxy", "*", "--max-time", "5", "http://" + address + "/api/clusters-info"));
+        query.addAll(List.of(
+                "curl", "--silent", "--noproxy", "*", "--max-time", "5", "http://" + address + "/api/clusters-info"));
         Polling.await("orchestrator has discovered the servers", Testbed.START_TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
-                .until(() -> !process.isAlive() || Testbed.output(query).contains("\"CountInstances\":" + Testbed.SERVERS));
+                .until(() ->
+                        !process.isAlive() || Testbed.output(query).contains("\"CountInstances\":" + Testbed.SERVERS));
         if (!process.isAlive()) {
             throw new IOException("orchestrator exited at its start.\n" + process.logTail());
         }

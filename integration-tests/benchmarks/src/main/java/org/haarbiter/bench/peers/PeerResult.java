@@ -16,7 +16,14 @@ import org.jspecify.annotations.Nullable;
  * @param notRun why there are no runs; empty if there are
  */
 record PeerResult(
-        String engine, String peer, String settings, String fault, String version, String servers, String notRun, List<Result> runs) {
+        String engine,
+        String peer,
+        String settings,
+        String fault,
+        String version,
+        String servers,
+        String notRun,
+        List<Result> runs) {
 
     /** Identifies the row. */
     String row() {
@@ -27,7 +34,9 @@ record PeerResult(
     @Nullable
     Long outageMillis() {
         return runs.stream()
-                .sorted(Comparator.comparing(run -> run.outageMillis() == null ? Long.MAX_VALUE : run.outageMillis().longValue()))
+                .sorted(Comparator.comparing(run -> run.outageMillis() == null
+                        ? Long.MAX_VALUE
+                        : run.outageMillis().longValue()))
                 .toList()
                 .get((runs.size() - 1) / 2)
                 .outageMillis();
@@ -45,7 +54,9 @@ record PeerResult(
 
     String outageText() {
         Long millis = outageMillis();
-        return millis == null ? "no failover in " + FaultAndReturnRun.FAILOVER_TIMEOUT.toSeconds() + " s" : seconds(millis);
+        return millis == null
+                ? "no failover in " + FaultAndReturnRun.FAILOVER_TIMEOUT.toSeconds() + " s"
+                : seconds(millis);
     }
 
     String lostText() {

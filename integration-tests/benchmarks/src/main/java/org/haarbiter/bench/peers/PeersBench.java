@@ -26,8 +26,9 @@ import picocli.CommandLine.Spec;
 /** Runs the arbiter and its peers through {@link FaultAndReturnRun}, with new processes for each run. Progress goes to standard error. */
 @Command(name = "scripts/bench.sh peers", mixinStandardHelpOptions = true)
 public final class PeersBench implements Callable<Integer> {
-    private static final List<Fault> INJECTED =
-            Arrays.stream(Fault.values()).filter(fault -> fault != Fault.SWITCHOVER).toList();
+    private static final List<Fault> INJECTED = Arrays.stream(Fault.values())
+            .filter(fault -> fault != Fault.SWITCHOVER)
+            .toList();
 
     /** The names of the faults, in the order of the columns. */
     static final List<String> FAULTS = INJECTED.stream().map(Fault::label).toList();
@@ -41,7 +42,11 @@ public final class PeersBench implements Callable<Integer> {
     @Option(names = "--engine", split = ",", paramLabel = "NAME", description = "mysql or redis (default: both)")
     private List<String> engines = List.of();
 
-    @Option(names = "--settings", split = ",", paramLabel = "NAME", description = "defaults, tuned or tuned-min-replicas (default: all)")
+    @Option(
+            names = "--settings",
+            split = ",",
+            paramLabel = "NAME",
+            description = "defaults, tuned or tuned-min-replicas (default: all)")
     private List<String> settings = List.of();
 
     @Option(names = "--fault", split = ",", paramLabel = "NAME", description = "default: all")
@@ -91,7 +96,10 @@ public final class PeersBench implements Callable<Integer> {
             }
         }
 
-        command.commandLine().getOut().append(json ? report.json() : report.table()).flush();
+        command.commandLine()
+                .getOut()
+                .append(json ? report.json() : report.table())
+                .flush();
         if (chartFile != null) {
             Files.writeString(chartFile, PeersChart.render(report));
         }
@@ -112,15 +120,21 @@ public final class PeersBench implements Callable<Integer> {
                     new OrchestratorPeer(tuned, orchestrator)));
         }
         all.add(new SentinelPeer(true, true));
-        requireKnown("--peer", names, all.stream().map(PeerSystem::name).distinct().toList());
+        requireKnown(
+                "--peer", names, all.stream().map(PeerSystem::name).distinct().toList());
         requireKnown("--engine", engines, List.of("mysql", "redis"));
-        requireKnown("--settings", settings, all.stream().map(PeerSystem::settings).distinct().toList());
+        requireKnown(
+                "--settings",
+                settings,
+                all.stream().map(PeerSystem::settings).distinct().toList());
         List<PeerSystem> selected = all.stream()
                 .filter(peer -> selects(names, peer.name())
                         && selects(engines, peer.engine().label())
                         && selects(settings, peer.settings()))
                 .toList();
-        require(!selected.isEmpty(), "--peer, --engine and --settings select no row (the arbiter runs only at its defaults)");
+        require(
+                !selected.isEmpty(),
+                "--peer, --engine and --settings select no row (the arbiter runs only at its defaults)");
         return selected;
     }
 
@@ -180,17 +194,23 @@ public final class PeersBench implements Callable<Integer> {
                 results.add(run(peer, fault));
             }
         } catch (IOException | SQLException | RuntimeException e) {
-            notRun = String.valueOf(e.getMessage()).lines().findFirst().orElse("").replace('|', '/');
+            notRun = String.valueOf(e.getMessage())
+                    .lines()
+                    .findFirst()
+                    .orElse("")
+                    .replace('|', '/');
             results.clear();
         }
         return new PeerResult(
                 peer.engine().label(), peer.name(), peer.settings(), fault.label(), version, servers, notRun, results);
     }
 
-    private FaultAndReturnRun.Result run(PeerSystem peer, Fault fault) throws IOException, SQLException, InterruptedException {
+    private FaultAndReturnRun.Result run(PeerSystem peer, Fault fault)
+            throws IOException, SQLException, InterruptedException {
         Path workDir = WorkDirectories.createTemporary("ha-arbiter-peers-");
         try (Testbed testbed = new Testbed(peer.engine(), workDir)) {
-            FaultAndReturnRun.Result result = FaultAndReturnRun.run(peer.start(testbed), fault, peer.tuned() ? PAUSES : 0);
+            FaultAndReturnRun.Result result =
+                    FaultAndReturnRun.run(peer.start(testbed), fault, peer.tuned() ? PAUSES : 0);
             // Redis acknowledges unreplicated writes, so only MySQL must lose none.
             failed |= peer instanceof ArbiterPeer
                     && (result.outageMillis() == null
@@ -203,16 +223,22 @@ public final class PeersBench implements Callable<Integer> {
             throw e;
         } finally {
             // The logs of each cell's last run explain its figures.
-            WorkDirectories.saveLogs(workDir, Checkout.root().resolve("target/peers").resolve(
-                    String.join("-", peer.engine().label(), peer.name(), peer.settings(), fault.label())));
+            WorkDirectories.saveLogs(
+                    workDir,
+                    Checkout.root()
+                            .resolve("target/peers")
+                            .resolve(String.join(
+                                    "-", peer.engine().label(), peer.name(), peer.settings(), fault.label())));
             WorkDirectories.delete(workDir);
         }
     }
 
     /** Saves at once, so that an interrupted benchmark keeps what it has measured. */
     private void save(PeerResult result) throws IOException {
-        command.commandLine().getErr().println(
-                String.join(", ", result.servers(), result.version(), result.settings(), result.fault()) + ": " + result.text());
+        command.commandLine()
+                .getErr()
+                .println(String.join(", ", result.servers(), result.version(), result.settings(), result.fault()) + ": "
+                        + result.text());
         if (resultsFile != null) {
             report = PeersReport.read(resultsFile);
         }

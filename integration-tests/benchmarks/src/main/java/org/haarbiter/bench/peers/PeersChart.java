@@ -46,7 +46,8 @@ final class PeersChart {
     }
 
     private static double outage(PeerResult result) {
-        return Objects.requireNonNullElse(result.outageMillis(), FaultAndReturnRun.FAILOVER_TIMEOUT.toMillis()).doubleValue();
+        return Objects.requireNonNullElse(result.outageMillis(), FaultAndReturnRun.FAILOVER_TIMEOUT.toMillis())
+                .doubleValue();
     }
 
     private String draw() {
@@ -67,7 +68,11 @@ final class PeersChart {
         for (int i = 0; i < faults.size(); i++) {
             bar(12 + 90 * i, y + 11, 12, i, faults.get(i));
         }
-        text(LABEL_WIDTH + OUTAGE_WIDTH, y + 19, "", "Shorter is better; linear scales. +: still growing when the run ended.");
+        text(
+                LABEL_WIDTH + OUTAGE_WIDTH,
+                y + 19,
+                "",
+                "Shorter is better; linear scales. +: still growing when the run ended.");
         return """
                 <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="10.5" fill="#1f2328">
                 <title>Outage, acknowledged writes lost and time with two writers, by failover system and fault</title>
@@ -96,7 +101,12 @@ final class PeersChart {
             int x = LABEL_WIDTH + OUTAGE_WIDTH;
             bar(LABEL_WIDTH, y, outage(result) / maxOutage * (OUTAGE_WIDTH - 100), i, result.outageText());
             bar(x, y, result.lost() / maxLost * (PANEL_WIDTH - 60), i, result.lostText());
-            bar(x + PANEL_WIDTH, y, result.twoWritersMillis() / maxTwoWriters * (PANEL_WIDTH - 60), i, result.twoWritersText());
+            bar(
+                    x + PANEL_WIDTH,
+                    y,
+                    result.twoWritersMillis() / maxTwoWriters * (PANEL_WIDTH - 60),
+                    i,
+                    result.twoWritersText());
         }
         return height;
     }

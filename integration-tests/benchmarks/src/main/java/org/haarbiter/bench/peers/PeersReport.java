@@ -34,7 +34,8 @@ final class PeersReport {
     /** Adds a result, or replaces that of the same row and fault. A peer that was not run keeps its earlier measurement. */
     void put(PeerResult result) {
         Optional<PeerResult> earlier = find(result, result.fault());
-        if (result.runs().isEmpty() && earlier.filter(found -> !found.runs().isEmpty()).isPresent()) {
+        if (result.runs().isEmpty()
+                && earlier.filter(found -> !found.runs().isEmpty()).isPresent()) {
             return;
         }
         earlier.ifPresent(results::remove);
@@ -48,21 +49,24 @@ final class PeersReport {
     /** The result for this fault in the row of another result. */
     Optional<PeerResult> find(PeerResult row, String fault) {
         return results.stream()
-                .filter(result -> result.row().equals(row.row()) && result.fault().equals(fault))
+                .filter(result ->
+                        result.row().equals(row.row()) && result.fault().equals(fault))
                 .findFirst();
     }
 
     /** The faults that have a result. */
     List<String> faults() {
         return PeersBench.FAULTS.stream()
-                .filter(fault -> results.stream().anyMatch(result -> result.fault().equals(fault)))
+                .filter(fault ->
+                        results.stream().anyMatch(result -> result.fault().equals(fault)))
                 .toList();
     }
 
     /** One result of each row, in order; a measured one if there is any. */
     List<PeerResult> rows() {
         Map<String, PeerResult> rows = new LinkedHashMap<>();
-        results.forEach(result -> rows.merge(result.row(), result, (first, next) -> first.runs().isEmpty() ? next : first));
+        results.forEach(result ->
+                rows.merge(result.row(), result, (first, next) -> first.runs().isEmpty() ? next : first));
         return List.copyOf(rows.values());
     }
 

@@ -44,9 +44,10 @@ record RedisClusterPeer(boolean tuned) implements PeerSystem {
         cluster.servers().group().servers().forEach(server -> nodes.add((RedisServer) server));
         for (int i = 0; i < VOTERS; i++) {
             HostPort address = new HostPort(cluster.topology().clientAddress(), FIRST_PORT + i);
-            RedisServer voter = testbed.closeLater(new RedisServer(ServerSpec.of("voter-" + i, address, 0, testbed.workDir())
-                    .withHost(cluster.topology().clientHost())
-                    .withSettings(settings)));
+            RedisServer voter =
+                    testbed.closeLater(new RedisServer(ServerSpec.of("voter-" + i, address, 0, testbed.workDir())
+                            .withHost(cluster.topology().clientHost())
+                            .withSettings(settings)));
             voter.start();
             voter.awaitReady(Testbed.START_TIMEOUT);
             try (Jedis root = voter.connect(TestAccount.ROOT)) {
@@ -62,7 +63,8 @@ record RedisClusterPeer(boolean tuned) implements PeerSystem {
         }
         for (RedisServer node : nodes) {
             try (Jedis root = node.connect(TestAccount.ROOT)) {
-                nodes.forEach(other -> root.clusterMeet(other.address().host(), other.address().port()));
+                nodes.forEach(other ->
+                        root.clusterMeet(other.address().host(), other.address().port()));
             }
         }
         List<RedisServer> replicas = nodes.subList(1, Testbed.SERVERS);
@@ -74,8 +76,15 @@ record RedisClusterPeer(boolean tuned) implements PeerSystem {
         }
         await(replicas, "are in sync", root -> root.info("replication").contains("master_link_status:up"));
         // A primary votes only for a node that it knows as a replica.
-        await(nodes, "know the replicas", root -> root.clusterInfo().contains("cluster_state:ok")
-                && root.clusterNodes().lines().filter(line -> line.contains("slave " + primaryId)).count() == replicas.size());
+        await(
+                nodes,
+                "know the replicas",
+                root -> root.clusterInfo().contains("cluster_state:ok")
+                        && root.clusterNodes()
+                                        .lines()
+                                        .filter(line -> line.contains("slave " + primaryId))
+                                        .count()
+                                == replicas.size());
         return cluster;
     }
 

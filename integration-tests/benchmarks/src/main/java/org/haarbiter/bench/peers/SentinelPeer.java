@@ -47,7 +47,8 @@ record SentinelPeer(boolean tuned, boolean minReplicas) implements PeerSystem {
         HostPort primary = cluster.servers().group().primary().address();
         SentinelProcess.MonitoredGroup group = tuned
                 ? new SentinelProcess.MonitoredGroup(TestCluster.GROUP, primary, 2, 500, 3_000, 2, TestAccount.ROOT)
-                : new SentinelProcess.MonitoredGroup(TestCluster.GROUP, primary, 2, 30_000, 180_000, 1, TestAccount.ROOT);
+                : new SentinelProcess.MonitoredGroup(
+                        TestCluster.GROUP, primary, 2, 30_000, 180_000, 1, TestAccount.ROOT);
         List<SentinelProcess> sentinels = new ArrayList<>();
         for (int i = 0; i < SENTINELS; i++) {
             SentinelProcess sentinel = testbed.closeLater(new SentinelProcess(

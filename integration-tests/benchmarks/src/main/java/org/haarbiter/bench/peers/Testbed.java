@@ -90,7 +90,10 @@ final class Testbed implements AutoCloseable {
     /** Starts a program on the host that no fault affects. */
     ChildProcess startProcess(TestCluster cluster, String name, String... command) throws IOException {
         ChildProcess process = closeLater(new ChildProcess(
-                name, cluster.topology().clientHost(), List.of(command), workDir().resolve(name + ".log")));
+                name,
+                cluster.topology().clientHost(),
+                List.of(command),
+                workDir().resolve(name + ".log")));
         process.start();
         return process;
     }

@@ -38,8 +38,12 @@ class PeersBenchIT {
         assertThat(results.at("/0/notRun").asText()).isNotEmpty();
         assertThat(results.at("/1/version").asText()).matches("Redis Sentinel \\d+\\.\\d+.*");
         JsonNode run = results.at("/1/runs/0");
-        assertThat(run.get("outageMillis").asLong()).as("at least down-after-milliseconds").isGreaterThan(29_000);
-        assertThat(run.get("lost").asLong()).isPositive().isLessThan(run.get("acknowledged").asLong());
+        assertThat(run.get("outageMillis").asLong())
+                .as("at least down-after-milliseconds")
+                .isGreaterThan(29_000);
+        assertThat(run.get("lost").asLong())
+                .isPositive()
+                .isLessThan(run.get("acknowledged").asLong());
         assertThat(run.get("twoWritersMillis").asLong()).isPositive();
     }
 }

@@ -41,7 +41,16 @@ class PreferredReplicaIT {
             DatabaseServer donor = cluster.servers().group().servers().get(1);
             DatabaseServer preferred = cluster.servers().group().servers().get(2);
             PolicyPatch patch = new PolicyPatch(
-                    null, null, null, null, null, null, null, 60_000L, new TreeMap<>(Map.of(preferred.name(), 10L)), null);
+                    null,
+                    null,
+                    null,
+                    null,
+                    null,
+                    null,
+                    null,
+                    60_000L,
+                    new TreeMap<>(Map.of(preferred.name(), 10L)),
+                    null);
             cluster.api().command(new AdminCommand.SetPolicy(GROUP, patch, "test", "it is the larger host"));
             write(client, primary, 1, 10);
 

@@ -18,7 +18,8 @@ class AutomaticRebuildIT {
         RootPrivileges.assumeNetworkNamespaces();
         Path workDir = WorkDirectories.create("ha-arbiter-return-");
         System.out.println("logs are kept in " + workDir + " if this fails");
-        assertThat(SiteReturnScenario.run(2, 48, workDir, TestClusterSpec.LONG_LEASE_PROFILE, System.out::println)).isEmpty();
+        assertThat(SiteReturnScenario.run(2, 48, workDir, TestClusterSpec.LONG_LEASE_PROFILE, System.out::println))
+                .isEmpty();
         WorkDirectories.delete(workDir);
     }
 }

@@ -79,12 +79,7 @@ public final class FailoverRun {
      * @param writesPerSecond 1 to 20,000
      * @param firstId the first ID to write; the run may use {@link #IDS_PER_RUN} IDs
      */
-    public record Spec(
-            Fault fault,
-            Client client,
-            DataClient dataClient,
-            int writesPerSecond,
-            long firstId) {}
+    public record Spec(Fault fault, Client client, DataClient dataClient, int writesPerSecond, long firstId) {}
 
     /** Runs one failover with the engine's default database client and the test cluster's arbiter. */
     public static Result run(TestCluster cluster, Fault fault, Client client, int writesPerSecond, long firstId)

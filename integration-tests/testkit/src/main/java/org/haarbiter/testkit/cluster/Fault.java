@@ -24,7 +24,9 @@ public enum Fault {
             case PARTITION -> cluster.servers().setIsolated(primary.name(), true);
             case POWER_LOSS -> {
                 cluster.servers().setIsolated(primary.name(), true);
-                cluster.agent(primary.name()).kill9();
+                if (hasAgent(cluster, primary)) {
+                    cluster.agent(primary.name()).kill9();
+                }
                 primary.kill9();
             }
             case SWITCHOVER -> system.switchOver();
@@ -39,7 +41,9 @@ public enum Fault {
             case PARTITION -> cluster.servers().setIsolated(server.name(), false);
             case POWER_LOSS -> {
                 cluster.servers().setIsolated(server.name(), false);
-                cluster.agent(server.name()).start();
+                if (hasAgent(cluster, server)) {
+                    cluster.agent(server.name()).start();
+                }
             }
             case SWITCHOVER -> {
                 return;
@@ -48,6 +52,11 @@ public enum Fault {
         if (!server.isAlive()) {
             server.restart();
         }
+    }
+
+    /** False under another HA system. */
+    private static boolean hasAgent(TestCluster cluster, DatabaseServer server) {
+        return cluster.agents().processes().names().contains(server.name());
     }
 
     /** True if each server needs a network namespace of its own. */

@@ -47,7 +47,11 @@ public final class FaultAndReturnRun {
      * @param twoWritersAtEnd true if that had not stopped when the run ended, so that the other two figures are lower bounds
      */
     public record Result(
-            @Nullable Long outageMillis, long acknowledged, long lost, long twoWritersMillis, boolean twoWritersAtEnd) {}
+            @Nullable Long outageMillis,
+            long acknowledged,
+            long lost,
+            long twoWritersMillis,
+            boolean twoWritersAtEnd) {}
 
     private FaultAndReturnRun() {}
 
@@ -84,7 +88,9 @@ public final class FaultAndReturnRun {
             Polling.becomesTrue(
                     FAILOVER_TIMEOUT,
                     POLL_INTERVAL,
-                    () -> client.history().outage(faultNanos, oldPrimary.address()).isPresent());
+                    () -> client.history()
+                            .outage(faultNanos, oldPrimary.address())
+                            .isPresent());
             outage = client.history().outage(faultNanos, oldPrimary.address());
 
             FaultContext.sleep(HOLD.toMillis());
@@ -92,7 +98,9 @@ public final class FaultAndReturnRun {
             awaitRunning(oldPrimary);
             FaultContext.sleep(HOLD.toMillis());
             demoted = Polling.becomesTrue(
-                    DEMOTION_TIMEOUT, POLL_INTERVAL, () -> recentWriters(clients).size() == 1);
+                    DEMOTION_TIMEOUT,
+                    POLL_INTERVAL,
+                    () -> recentWriters(clients).size() == 1);
         } finally {
             clients.forEach(WriteWorkload::close);
         }
@@ -134,8 +142,10 @@ public final class FaultAndReturnRun {
             primary.thaw();
             FaultContext.sleep(2 * PAUSE_MILLIS);
         }
-        // Long enough for a failover after the last pause. Random, or the fault would always hit the same phase of a peer's polling.
-        FaultContext.sleep((pauses > 0 ? 2_000 : 0) + ThreadLocalRandom.current().nextInt(1_000));
+        // Long enough for a failover after the last pause. Random, or the fault would always hit the same phase of a
+        // peer's polling.
+        FaultContext.sleep(
+                (pauses > 0 ? 2_000 : 0) + ThreadLocalRandom.current().nextInt(1_000));
         if (client.history().acks().stream().anyMatch(ack -> !ack.server().equals(primary.address()))) {
             throw new IllegalStateException("unstable: it failed over before the fault");
         }

@@ -38,7 +38,7 @@ public final class SiteReturnScenario {
     private static final double MIB = 1 << 20;
 
     /** Allows for packet headers and socket buffers. */
-private static final double BANDWIDTH_TOLERANCE = 1.25;
+    private static final double BANDWIDTH_TOLERANCE = 1.25;
 
     private record LoadedGroup(String name, List<SqlServer> servers, List<SqlServer> north, WriteWorkload load) {}
 
@@ -50,9 +50,6 @@ private static final double BANDWIDTH_TOLERANCE = 1.25;
     private final List<LoadedGroup> groups = new ArrayList<>();
     private final Map<String, List<Sample>> received = new TreeMap<>();
     private final List<String> violations = new ArrayList<>();
-
-
-
 
     private SiteReturnScenario(TestCluster cluster, Consumer<String> out) {
         this.cluster = cluster;
@@ -67,7 +64,8 @@ private static final double BANDWIDTH_TOLERANCE = 1.25;
      * @param out receives the progress and the measurements, line by line
      * @return the violations; empty if all checks passed
      */
-    public static List<String> run(int groupCount, int dataMib, Path workDir, String profile, Consumer<String> out) throws IOException, SQLException {
+    public static List<String> run(int groupCount, int dataMib, Path workDir, String profile, Consumer<String> out)
+            throws IOException, SQLException {
         List<String> mariadbGroups = new ArrayList<>();
         List<String> hosts = new ArrayList<>();
         for (int i = 1; i < groupCount; i++) {
@@ -75,13 +73,22 @@ private static final double BANDWIDTH_TOLERANCE = 1.25;
             mariadbGroups.add(name);
             hosts.addAll(List.of(name + "-1", name + "-2", name + "-3"));
         }
-        String settings = "rebuild: {policy: automatic, max-concurrent: 1, max-mib-per-second: " + MAX_MIB_PER_SECOND + "}\n";
-        TestClusterSpec spec = new TestClusterSpec(TestClusterSpec.Engine.MYSQL, 4, workDir, TestClusterSpec.Layout.SITES, 3, profile, "lossless", settings);
+        String settings =
+                "rebuild: {policy: automatic, max-concurrent: 1, max-mib-per-second: " + MAX_MIB_PER_SECOND + "}\n";
+        TestClusterSpec spec = new TestClusterSpec(
+                TestClusterSpec.Engine.MYSQL,
+                4,
+                workDir,
+                TestClusterSpec.Layout.SITES,
+                3,
+                profile,
+                "lossless",
+                settings);
         try (TestCluster cluster = TestCluster.open(spec.withExtraHosts(hosts))) {
             SiteReturnScenario scenario = new SiteReturnScenario(cluster, out);
             try {
                 scenario.startGroups(mariadbGroups);
-scenario.fill(dataMib);
+                scenario.fill(dataMib);
                 scenario.loseSite();
                 scenario.returnSite();
             } finally {
@@ -99,7 +106,11 @@ scenario.fill(dataMib);
         Map<String, List<SqlServer>> servers = new TreeMap<>();
         servers.put(TestCluster.GROUP, cluster.servers().sqlGroup().servers());
         for (String name : mariadbGroups) {
-            servers.put(name, cluster.prepareGroup(name, servers.size(), TestClusterSpec.Engine.MARIADB).servers().stream().map(SqlServer.class::cast).toList());
+            servers.put(
+                    name,
+                    cluster.prepareGroup(name, servers.size(), TestClusterSpec.Engine.MARIADB).servers().stream()
+                            .map(SqlServer.class::cast)
+                            .toList());
             // A MariaDB failover must seal every replica.
             Path file = cluster.agents().configFile(name + "-2");
             Files.writeString(file, Files.readString(file).replace("site: north", "site: south"));
@@ -110,7 +121,8 @@ scenario.fill(dataMib);
         servers.forEach((name, members) -> {
             cluster.api().awaitRecovered(name, members.size(), TIMEOUT);
             WriteWorkload load = WriteWorkload.start(
-                    new WriteWorkload.DnsName(cluster.dns().server().address(), name + "-rw." + TestCluster.ZONE + ".", TestServers.PORT),
+                    new WriteWorkload.DnsName(
+                            cluster.dns().server().address(), name + "-rw." + TestCluster.ZONE + ".", TestServers.PORT),
                     WriteWorkload.Config.of(2, 50).withHost(cluster.topology().clientHost()));
             groups.add(new LoadedGroup(name, members, members.subList(0, members.size() / 2), load));
         });
@@ -119,14 +131,18 @@ scenario.fill(dataMib);
 
     private void fill(int dataMib) throws SQLException {
         for (LoadedGroup group : groups) {
-            List<String> statements = new ArrayList<>(List.of("CREATE TABLE app.padding (id INT PRIMARY KEY, data LONGBLOB)"));
+            List<String> statements =
+                    new ArrayList<>(List.of("CREATE TABLE app.padding (id INT PRIMARY KEY, data LONGBLOB)"));
             for (int i = 0; i < dataMib; i++) {
                 statements.add("INSERT INTO app.padding VALUES (" + i + ", REPEAT('x', 1048576))");
             }
             group.north().get(0).executeAsRoot(statements.toArray(String[]::new));
             for (SqlServer server : group.servers()) {
-                Polling.await(server.name() + " has the table", TIMEOUT).pollInterval(POLL_INTERVAL).ignoreException(SQLException.class)
-                        .until(() -> server.queryAsRoot("SELECT COUNT(*) FROM app.padding").equals(Integer.toString(dataMib)));
+                Polling.await(server.name() + " has the table", TIMEOUT)
+                        .pollInterval(POLL_INTERVAL)
+                        .ignoreException(SQLException.class)
+                        .until(() -> server.queryAsRoot("SELECT COUNT(*) FROM app.padding")
+                                .equals(Integer.toString(dataMib)));
             }
         }
     }
@@ -135,7 +151,9 @@ scenario.fill(dataMib);
     private void loseSite() throws IOException {
         VirtualNetwork network = cluster.topology().network();
         List<VirtualNetwork.Node> lost = cluster.topology().siteHosts("north");
-        groups.stream().filter(group -> !group.name().equals(TestCluster.GROUP)).forEach(group -> lost.add(network.host(group.north().get(0).name())));
+        groups.stream()
+                .filter(group -> !group.name().equals(TestCluster.GROUP))
+                .forEach(group -> lost.add(network.host(group.north().get(0).name())));
         List<VirtualNetwork.Node> others = network.hosts();
         others.removeAll(lost);
         others.removeIf(cluster.topology().clientHost()::equals);
@@ -153,27 +171,40 @@ scenario.fill(dataMib);
         long returnedNanos = System.nanoTime();
         out.accept("site north is back");
         List<LoadedGroup> pending = new ArrayList<>(groups);
-        Polling.await("every group has all its members", TIMEOUT).pollInterval(POLL_INTERVAL).until(() -> {
-            for (LoadedGroup group : List.copyOf(pending)) {
-                GroupView view = cluster.api().group(group.name());
-                if (view != null && ArbiterApi.isRecovered(view, group.servers().size())) {
-                    pending.remove(group);
-                    long now = System.nanoTime();
-                    out.accept(String.format(Locale.ROOT, "%s has full redundancy after %.1f s; its longest gap between writes meanwhile was %.0f ms",
-                            group.name(), (now - returnedNanos) / 1e9, group.load().history().between(returnedNanos, now).maxGapMillis()));
-                } else if (view != null) {
-                    watch(group, view);
-                }
-            }
-            return pending.isEmpty();
-        });
+        Polling.await("every group has all its members", TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
+                .until(() -> {
+                    for (LoadedGroup group : List.copyOf(pending)) {
+                        GroupView view = cluster.api().group(group.name());
+                        if (view != null
+                                && ArbiterApi.isRecovered(view, group.servers().size())) {
+                            pending.remove(group);
+                            long now = System.nanoTime();
+                            out.accept(String.format(
+                                    Locale.ROOT,
+                                    "%s has full redundancy after %.1f s; its longest gap between writes meanwhile was %.0f ms",
+                                    group.name(),
+                                    (now - returnedNanos) / 1e9,
+                                    group.load()
+                                            .history()
+                                            .between(returnedNanos, now)
+                                            .maxGapMillis()));
+                        } else if (view != null) {
+                            watch(group, view);
+                        }
+                    }
+                    return pending.isEmpty();
+                });
     }
 
     /** Samples the traffic of a member that is being rebuilt. Like systemd, restarts an old primary that its agent has killed. */
     private void watch(LoadedGroup group, GroupView view) throws IOException {
         for (SqlServer server : group.north()) {
-            if (view.members().stream().anyMatch(member -> member.name().equals(server.name()) && member.role().equals("rebuilt"))) {
-                received.computeIfAbsent(server.name(), name -> new ArrayList<>()).add(sample(server));
+            if (view.members().stream()
+                    .anyMatch(member ->
+                            member.name().equals(server.name()) && member.role().equals("rebuilt"))) {
+                received.computeIfAbsent(server.name(), name -> new ArrayList<>())
+                        .add(sample(server));
 
             } else if (!server.isAlive()) {
                 server.restart();
@@ -182,7 +213,8 @@ scenario.fill(dataMib);
     }
 
     private Sample sample(SqlServer server) throws IOException {
-        for (String line : Files.readAllLines(Path.of("/proc/" + cluster.agent(server.name()).pid() + "/net/dev"))) {
+        for (String line : Files.readAllLines(
+                Path.of("/proc/" + cluster.agent(server.name()).pid() + "/net/dev"))) {
             String[] fields = line.strip().split("[: ]+", -1);
             if (fields[0].equals("eth0")) {
                 return new Sample(System.nanoTime(), Long.parseLong(fields[1]));
@@ -209,12 +241,15 @@ scenario.fill(dataMib);
                 running.remove(member);
             }
         }
-        groups.forEach(group -> check(rebuiltGroups.contains(group.name()), "no member of " + group.name() + " was rebuilt"));
+        groups.forEach(
+                group -> check(rebuiltGroups.contains(group.name()), "no member of " + group.name() + " was rebuilt"));
         for (Map.Entry<String, List<Sample>> member : received.entrySet()) {
             checkBandwidth(member.getKey(), member.getValue());
             Path directory = cluster.agents().configFile(member.getKey()).resolveSibling("state/errant-transactions");
             try (Stream<Path> files = Files.isDirectory(directory) ? Files.list(directory) : Stream.empty()) {
-                check(files.anyMatch(file -> file.toString().endsWith(".sql")), "the errant transactions of " + member.getKey() + " were not saved");
+                check(
+                        files.anyMatch(file -> file.toString().endsWith(".sql")),
+                        "the errant transactions of " + member.getKey() + " were not saved");
             }
         }
     }
@@ -223,15 +258,29 @@ scenario.fill(dataMib);
     private void checkBandwidth(String member, List<Sample> samples) throws IOException {
         Sample first = samples.get(0);
         Sample last = samples.get(samples.size() - 1);
-        Sample start = samples.stream().filter(sample -> sample.bytes() - first.bytes() < MIB).reduce(first, (a, b) -> b);
-        Sample end = samples.stream().filter(sample -> last.bytes() - sample.bytes() < MIB).findFirst().orElse(last);
-        Sample middle = samples.stream().filter(sample -> 2 * sample.bytes() <= start.bytes() + end.bytes()).reduce(start, (a, b) -> b);
-        String message = String.format(Locale.ROOT, "%s received %.0f MiB at %.1f MiB/s, the second half at %.1f MiB/s (the limit is %d)",
-                member, (end.bytes() - start.bytes()) / MIB, mibPerSecond(start, end), mibPerSecond(middle, end), MAX_MIB_PER_SECOND);
+        Sample start = samples.stream()
+                .filter(sample -> sample.bytes() - first.bytes() < MIB)
+                .reduce(first, (a, b) -> b);
+        Sample end = samples.stream()
+                .filter(sample -> last.bytes() - sample.bytes() < MIB)
+                .findFirst()
+                .orElse(last);
+        Sample middle = samples.stream()
+                .filter(sample -> 2 * sample.bytes() <= start.bytes() + end.bytes())
+                .reduce(start, (a, b) -> b);
+        String message = String.format(
+                Locale.ROOT,
+                "%s received %.0f MiB at %.1f MiB/s, the second half at %.1f MiB/s (the limit is %d)",
+                member,
+                (end.bytes() - start.bytes()) / MIB,
+                mibPerSecond(start, end),
+                mibPerSecond(middle, end),
+                MAX_MIB_PER_SECOND);
         out.accept(message);
         // MySQL's throttle starts with a burst that grows with the machine's speed, so only its setting is checked.
-        boolean throttled = Files.readString(cluster.agents().configFile(member).resolveSibling("log")).contains("SET GLOBAL clone_max_network_bandwidth=" + MAX_MIB_PER_SECOND);
-check(throttled || mibPerSecond(start, end) <= MAX_MIB_PER_SECOND * BANDWIDTH_TOLERANCE, message);
+        boolean throttled = Files.readString(cluster.agents().configFile(member).resolveSibling("log"))
+                .contains("SET GLOBAL clone_max_network_bandwidth=" + MAX_MIB_PER_SECOND);
+        check(throttled || mibPerSecond(start, end) <= MAX_MIB_PER_SECOND * BANDWIDTH_TOLERANCE, message);
     }
 
     private static double mibPerSecond(Sample from, Sample to) {
@@ -239,18 +288,25 @@ check(throttled || mibPerSecond(start, end) <= MAX_MIB_PER_SECOND * BANDWIDTH_TO
     }
 
     private void checkData(LoadedGroup group) throws IOException {
-        SqlServer primary = TestServers.findByName(group.servers(), cluster.api().awaitSteady(group.name(), TIMEOUT));
+        SqlServer primary =
+                TestServers.findByName(group.servers(), cluster.api().awaitSteady(group.name(), TIMEOUT));
         for (SqlServer server : group.servers()) {
-            Polling.await(server.name() + " has the data of " + primary.name(), TIMEOUT).pollInterval(POLL_INTERVAL).until(() -> checksum(server).equals(checksum(primary)));
+            Polling.await(server.name() + " has the data of " + primary.name(), TIMEOUT)
+                    .pollInterval(POLL_INTERVAL)
+                    .until(() -> checksum(server).equals(checksum(primary)));
         }
         int lost = group.load().findLostWrites(primary).size();
-        String message = group.name() + ": equal checksums on " + group.servers().size() + " members, " + lost + " of " + group.load().history().ids().size() + " acknowledged writes lost";
+        String message =
+                group.name() + ": equal checksums on " + group.servers().size() + " members, " + lost + " of "
+                        + group.load().history().ids().size() + " acknowledged writes lost";
         out.accept(message);
         check(lost == 0, message);
     }
 
     private static String checksum(SqlServer server) throws SQLException {
-        try (Connection connection = server.connectAsRoot(); Statement statement = connection.createStatement(); ResultSet rows = statement.executeQuery("CHECKSUM TABLE app.writes")) {
+        try (Connection connection = server.connectAsRoot();
+                Statement statement = connection.createStatement();
+                ResultSet rows = statement.executeQuery("CHECKSUM TABLE app.writes")) {
             return rows.next() ? String.valueOf(rows.getString("Checksum")) : "";
         }
     }

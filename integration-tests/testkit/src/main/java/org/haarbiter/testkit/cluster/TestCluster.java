@@ -67,7 +67,8 @@ public final class TestCluster implements AutoCloseable {
      * @param settings additional lines for each server's configuration file
      */
     public static TestCluster openWithoutArbiter(
-            TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings) throws IOException {
+            TestClusterSpec spec, Function<ServerSpec, SqlServer> mysqlFactory, List<String> settings)
+            throws IOException {
         return create(spec, cluster -> cluster.servers.start(mysqlFactory, settings));
     }
 

@@ -111,7 +111,8 @@ public final class SqlServerState {
                                         "read_only",
                                         "offline_mode",
                                         "clone_valid_donor_list",
-                                        "clone_ssl_ca", "clone_max_network_bandwidth")
+                                        "clone_ssl_ca",
+                                        "clone_max_network_bandwidth")
                                 : Stream.of("read_only", "event_scheduler"))
                 .filter(variables::containsKey)
                 .toList();

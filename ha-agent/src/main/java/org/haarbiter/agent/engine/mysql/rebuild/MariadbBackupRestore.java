@@ -50,17 +50,16 @@ public final class MariadbBackupRestore {
     private static final long PROGRESS_INTERVAL_BYTES = 1 << 24;
     private static final long RESERVE_BYTES = 1L << 26;
 
-/** How much unused time a throttled transfer may make up for. */
-private static final long MAX_BURST_NANOS = 100_000_000;
-
+    /** How much unused time a throttled transfer may make up for. */
+    private static final long MAX_BURST_NANOS = 100_000_000;
 
     private final RebuildCoordinator rebuilds;
     private final LocalServer local;
     private final MysqlSettings settings;
     private final HostPort donor;
 
-/** The bandwidth limit; 0 for none. */
-private final int maxMibPerSecond;
+    /** The bandwidth limit; 0 for none. */
+    private final int maxMibPerSecond;
 
     private final @Nullable TlsContext tls;
     private final ProgressListener progress;
@@ -73,7 +72,8 @@ private final int maxMibPerSecond;
 
     public MariadbBackupRestore(
             RebuildCoordinator rebuilds,
-            HostPort donor, int maxMibPerSecond,
+            HostPort donor,
+            int maxMibPerSecond,
             @Nullable TlsContext tls,
             ProgressListener progress,
             long deadlineNanos) {
@@ -81,7 +81,7 @@ private final int maxMibPerSecond;
         this.local = rebuilds.local();
         this.settings = local.settings();
         this.donor = donor;
-this.maxMibPerSecond = maxMibPerSecond;
+        this.maxMibPerSecond = maxMibPerSecond;
         this.tls = tls;
         this.progress = progress;
         this.deadline = deadlineNanos;
@@ -262,7 +262,7 @@ this.maxMibPerSecond = maxMibPerSecond;
     private void pump(BackupConnection connection, BackupHeader header, OutputStream out) throws IOException {
         byte[] payload = new byte[BackupConnection.MAX_FRAME_BYTES];
         BackupPathValidator validator = new BackupPathValidator();
-long nextReadNanos = System.nanoTime();
+        long nextReadNanos = System.nanoTime();
         long receivedBytes = 0;
         long reportedBytes = 0;
         long reportedNanos = System.nanoTime();
@@ -273,7 +273,7 @@ long nextReadNanos = System.nanoTime();
                     validator.validate(payload, frame.length());
                     out.write(payload, 0, frame.length());
                     receivedBytes += frame.length();
-nextReadNanos = throttle(nextReadNanos, frame.length());
+                    nextReadNanos = throttle(nextReadNanos, frame.length());
                 }
                 case BackupConnection.KEEPALIVE -> {}
                 case BackupConnection.COMPLETE -> {
@@ -305,7 +305,9 @@ nextReadNanos = throttle(nextReadNanos, frame.length());
             return dueNanos;
         }
         long now = System.nanoTime();
-        long next = now + Math.max(dueNanos - now, -MAX_BURST_NANOS) + bytes * 1_000_000_000L / ((long) maxMibPerSecond << 20);
+        long next = now
+                + Math.max(dueNanos - now, -MAX_BURST_NANOS)
+                + bytes * 1_000_000_000L / ((long) maxMibPerSecond << 20);
         LockSupport.parkNanos(next - now);
         return next;
     }

@@ -52,7 +52,7 @@ public final class MysqlClone {
     private static final long SUPERVISOR_GRACE_NANOS = 10_000_000_000L;
 
     private static final int NO_SUPERVISOR = 3707;
-private static final String BANDWIDTH = "clone_max_network_bandwidth";
+    private static final String BANDWIDTH = "clone_max_network_bandwidth";
 
     private static final String STATUS_SQL =
             "SELECT BEGIN_TIME, STATE, ERROR_NO, ERROR_MESSAGE, GTID_EXECUTED FROM performance_schema.clone_status";
@@ -65,8 +65,8 @@ private static final String BANDWIDTH = "clone_max_network_bandwidth";
     private final MysqlSettings settings;
     private final HostPort donor;
 
-/** The bandwidth limit; 0 for none. */
-private final int maxMibPerSecond;
+    /** The bandwidth limit; 0 for none. */
+    private final int maxMibPerSecond;
 
     private final ProgressListener progress;
     private final long deadline;
@@ -110,7 +110,8 @@ private final int maxMibPerSecond;
     public MysqlClone(
             RebuildCoordinator rebuilds,
             ReplicationControl replication,
-            HostPort donor, int maxMibPerSecond,
+            HostPort donor,
+            int maxMibPerSecond,
             ProgressListener progress,
             long deadlineNanos) {
         this.rebuilds = rebuilds;
@@ -118,7 +119,7 @@ private final int maxMibPerSecond;
         this.replication = replication;
         this.settings = local.settings();
         this.donor = donor;
-this.maxMibPerSecond = maxMibPerSecond;
+        this.maxMibPerSecond = maxMibPerSecond;
         this.progress = progress;
         this.deadline = deadlineNanos;
         this.operation = "rebuilding from " + donor;
@@ -144,14 +145,14 @@ this.maxMibPerSecond = maxMibPerSecond;
                         .get(0)
                         .text(0, 0);
                 long ownLimit = limitBandwidth(session);
-try {
-writeMarker(lastClone.beginTime());
-runClone(session);
-} catch (EngineException | MysqlException e) {
-// After a successful clone, the server's restart resets the limit.
-restoreBandwidth(ownLimit);
-throw e;
-}
+                try {
+                    writeMarker(lastClone.beginTime());
+                    runClone(session);
+                } catch (EngineException | MysqlException e) {
+                    // After a successful clone, the server's restart resets the limit.
+                    restoreBandwidth(ownLimit);
+                    throw e;
+                }
             } else {
                 LOG.info("{}: the clone has already completed", operation);
             }
@@ -194,7 +195,9 @@ throw e;
 
     /** Sets the bandwidth limit, unless the server's own is lower. Returns the server's own limit in MiB/s; 0 for none. */
     private long limitBandwidth(MysqlConnection session) throws MysqlException {
-        long ownLimit = session.run("SELECT @@global." + BANDWIDTH + " AS own", statementDeadline()).get(0).number(0, "own", 0);
+        long ownLimit = session.run("SELECT @@global." + BANDWIDTH + " AS own", statementDeadline())
+                .get(0)
+                .number(0, "own", 0);
         if (maxMibPerSecond > 0 && (ownLimit == 0 || ownLimit > maxMibPerSecond)) {
             session.run("SET GLOBAL " + BANDWIDTH + "=" + maxMibPerSecond, statementDeadline());
         }

@@ -9,7 +9,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.haarbiter.agent.engine.EngineException;
 import org.haarbiter.agent.engine.ErrantTransactions;
 import org.haarbiter.agent.engine.Observation;
-
 import org.haarbiter.agent.engine.disk.RebuildMarker;
 import org.haarbiter.agent.engine.mysql.client.CommandRunner;
 import org.haarbiter.agent.engine.mysql.client.LocalServer;
@@ -78,8 +77,7 @@ public final class RebuildCoordinator {
      *
      * @throws EngineException if it fails, if the donor is this server, or if another rebuild is running
      */
-    public void rebuild(Procedure procedure, HostPort donor, Duration timeout)
-            throws EngineException {
+    public void rebuild(Procedure procedure, HostPort donor, Duration timeout) throws EngineException {
         long deadline = System.nanoTime() + timeout.toNanos();
         if (donor.equals(local.settings().address())) {
             throw new EngineException("rebuilding from " + donor + ": the donor is this server itself");
