@@ -103,7 +103,8 @@ class ServerProcessTest {
         int pid = (int) parent.pid();
         try (ServerProcess process = ServerProcess.of(pid)) {
             int before = Niceness.ofThread(pid);
-            boolean raisedTwice = process.boostPriority() && process.boostPriority();
+            boolean raised = process.boostPriority();
+            boolean raisedTwice = raised && process.boostPriority();
             Assumptions.assumeTrue(raisedTwice && Niceness.ofThread(pid) < before, "needs CAP_SYS_NICE");
             parent.outputWriter().append("go\n").flush();
             int child = Integer.parseInt(parent.inputReader().readLine());
