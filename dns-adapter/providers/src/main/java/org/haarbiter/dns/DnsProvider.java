@@ -42,6 +42,11 @@ public interface DnsProvider extends AutoCloseable {
         return readBack(List.of(desired), timeout).get(0);
     }
 
+    /** True if the next {@link #publish} has work to finish whose absence {@link #readBack} may not show. Does not block. */
+    default boolean hasUnfinishedUpdate() {
+        return false;
+    }
+
     /**
      * Returns problems that will affect later updates, even if all records are served now; empty if there are none. The
      * problems have no subject. Does not modify the zone.

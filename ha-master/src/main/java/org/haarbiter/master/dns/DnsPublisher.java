@@ -217,11 +217,12 @@ public final class DnsPublisher implements AutoCloseable {
 
     /**
      * As {@link #publish}, for records that an earlier leader has published. They are read back first, and updated only if
-     * a server does not serve them. Rewriting the whole zone would delay the failovers that often follow an election.
+     * a server does not serve them or the provider has an unfinished update. Rewriting the whole zone would delay the
+     * failovers that often follow an election.
      */
     public void takeOver(DesiredRecords desired) {
         synchronized (tasks) {
-            if (tasks.containsKey(desired.group())) {
+            if (tasks.containsKey(desired.group()) || provider.hasUnfinishedUpdate()) {
                 publish(desired);
                 return;
             }

@@ -129,6 +129,11 @@ public final class ZoneFileProvider implements DnsProvider {
         return changed;
     }
 
+    @Override
+    public boolean hasUnfinishedUpdate() {
+        return reloadPending.get();
+    }
+
     private @Nullable String reload() {
         if (!reloadPending.getAndSet(false)) {
             return null;
