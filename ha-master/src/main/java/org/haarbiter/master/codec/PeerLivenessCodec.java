@@ -31,6 +31,9 @@ public final class PeerLivenessCodec {
                 .addAllReachable(livenessReport.reachable().stream()
                         .map(PeerLivenessCodec::toMessage)
                         .toList())
+                .addAllLostPrimaries(livenessReport.lostPrimaries().stream()
+                        .map(PeerLivenessCodec::toMessage)
+                        .toList())
                 .setConclusive(!livenessReport.queried().equals(livenessReport.reachable()))
                 .setTotalReachable(livenessReport.reachableCount())
                 .build();
@@ -40,8 +43,10 @@ public final class PeerLivenessCodec {
     public static PeerLivenessReport fromResponse(SortedSet<MemberName> queried, LivenessResponse response) {
         SortedSet<MemberName> reachable = toNames(response.getReachableList());
         reachable.retainAll(queried);
+        SortedSet<MemberName> lostPrimaries = toNames(response.getLostPrimariesList());
+        lostPrimaries.retainAll(queried);
         return new PeerLivenessReport(
-                response.getConclusive() ? queried : reachable, reachable, response.getTotalReachable());
+                response.getConclusive() ? queried : reachable, reachable, lostPrimaries, response.getTotalReachable());
     }
 
     private static MemberNameMessage toMessage(MemberName name) {

@@ -269,6 +269,7 @@ public final class Arbiter {
             return entries;
         }
         liveness.scan(nowNanos);
+        liveness.acceptConfirmations();
         switchLimiter.beginPass();
         for (GroupTracker tracker : trackers.dueForEvaluation(state, nowNanos)) {
             LogEntry entry = evaluate(tracker, nowNanos, timestampMillis);
@@ -278,6 +279,11 @@ public final class Arbiter {
         }
         switchLimiter.endPass();
         return entries;
+    }
+
+    /** The groups in the order in which they should be evaluated: by priority, then by name. */
+    public List<String> inPriorityOrder(List<String> groups) {
+        return trackers.inPriorityOrder(groups);
     }
 
     /** Evaluates one group; null if there is nothing to do or this master is not the leader. */

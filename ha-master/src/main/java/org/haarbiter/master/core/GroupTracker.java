@@ -32,6 +32,7 @@ import org.haarbiter.master.core.rules.TransitionRules;
 import org.haarbiter.master.core.state.ClusterState;
 import org.haarbiter.master.core.state.Group;
 import org.haarbiter.master.core.state.LogEntry;
+import org.haarbiter.master.core.state.Member;
 import org.haarbiter.master.core.state.MemberEntries;
 import org.haarbiter.master.core.state.Phase;
 import org.haarbiter.master.core.state.ServingMembers;
@@ -85,8 +86,8 @@ final class GroupTracker {
     /** The epoch that this master has proposed to replace; any later one confirms the log. */
     private long outdatedEpoch = Long.MAX_VALUE;
 
-    private long lastHeardNanos = Long.MIN_VALUE / 2;
-    private long heardSinceNanos;
+    /** When a gap in the heartbeats of a member other than the primary last ended. */
+    private long gapEndNanos = Long.MIN_VALUE;
 
     private long nextEvaluationNanos = Long.MAX_VALUE;
     private long epoch = -1;
@@ -258,9 +259,10 @@ final class GroupTracker {
     private void storeReport(ReceivedReport latest) {
         Group group = adopted;
         String member = latest.report().member();
-        reports.put(member, latest);
-        heardSinceNanos = heardSinceNanos(latest.arrivedNanos());
-        lastHeardNanos = latest.arrivedNanos();
+        ReceivedReport previous = reports.put(member, latest);
+        if (isGap(previous, latest.arrivedNanos()) && (group == null || !member.equals(group.primary()))) {
+            gapEndNanos = latest.arrivedNanos();
+        }
         observedPrimary = group == null ? observedPrimary.after(latest, reports.values()) : ObservedPrimary.NONE;
         if (group != null && member.equals(group.primary())) {
             writeAvailability.onPrimaryReport(latest);
@@ -330,9 +332,16 @@ final class GroupTracker {
         return reports.get(member);
     }
 
-    /** Since when heartbeats of the group have arrived without a gap of half the heartbeat timeout; now during such a gap. */
-    long heardSinceNanos(long nowNanos) {
-        return nowNanos - lastHeardNanos > heartbeatTimeoutNanos / 2 ? nowNanos : heardSinceNanos;
+    /** Since when every replica's heartbeats have arrived without a gap of half the heartbeat timeout; now during such a gap. */
+    long replicasHeardSinceNanos(Group group, long nowNanos) {
+        List<Member> replicas = group.replicas();
+        return replicas.isEmpty() || replicas.stream().anyMatch(replica -> isGap(reports.get(replica.name()), nowNanos))
+                ? nowNanos
+                : gapEndNanos;
+    }
+
+    private boolean isGap(@Nullable ReceivedReport lastReport, long nowNanos) {
+        return lastReport == null || nowNanos - lastReport.arrivedNanos() > heartbeatTimeoutNanos / 2;
     }
 
     PositionHistory history() {

@@ -29,8 +29,8 @@ final class GroupTrackers {
         this.timeouts = timeouts;
     }
 
-    private static int priority(GroupTracker tracker) {
-        Group group = tracker.group();
+    private static int priority(@Nullable GroupTracker tracker) {
+        Group group = tracker == null ? null : tracker.group();
         return group == null ? Policy.DEFAULT_PRIORITY : group.policy().priority();
     }
 
@@ -87,6 +87,13 @@ final class GroupTrackers {
         }
         due.sort(BY_PRIORITY);
         return due;
+    }
+
+    List<String> inPriorityOrder(List<String> groups) {
+        List<String> sorted = new ArrayList<>(groups);
+        sorted.sort(Comparator.comparingInt((String group) -> priority(get(group)))
+                .thenComparing(Comparator.naturalOrder()));
+        return sorted;
     }
 
     /** The groups that may have changed since this time: they are not backing off, or were evaluated since. */

@@ -1,7 +1,6 @@
 package org.haarbiter.master.core;
 
 import java.util.Collections;
-import java.util.List;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import org.haarbiter.master.core.observed.GroupSnapshot;
@@ -101,31 +100,45 @@ public final class LivenessTracker {
     }
 
     /** True during the first heartbeat timeout of this master's leadership. */
-    public boolean isNewLeader(long nowNanos) {
+    private boolean isNewLeader(long nowNanos) {
         return leader && nowNanos - leadership.leaderSinceNanos() < heartbeatTimeoutNanos;
     }
 
     /**
-     * True if the primary fell silent shortly before this master's election, and has been silent for the heartbeat timeout
-     * while this master received the group's other heartbeats. After a longer silence, or a gap in all heartbeats, the
-     * election may mean that a partition has just healed, and the primary's agent needs time to reconnect.
+     * True if the primary of a lossless group was {@linkplain #isPrimaryLost lost} shortly before this master's election.
+     * After a longer silence, the election may mean that a partition has just healed, and the primary's agent needs time to
+     * reconnect. Other groups wait for a lease anyway, and would lose writes to a needless failover.
      */
     private boolean isLostWithLeader(Group group, long nowNanos) {
-        GroupTracker tracker = isNewLeader(nowNanos) ? trackers.get(group.name()) : null;
-        ReceivedReport lastReport = tracker == null ? null : tracker.reportOf(group.primary());
-        if (tracker == null || lastReport == null) {
+        if (!isNewLeader(nowNanos) || !group.isLosslessByAcks() || !group.commitsWait()) {
             return false;
         }
-        long sinceNanos = Math.max(listeningSinceNanos(), tracker.heardSinceNanos(nowNanos));
-        return leadership.leaderSinceNanos() - lastReport.arrivedNanos()
+        ReceivedReport lastReport = lastReport(group.name(), group.primary());
+        return lastReport != null
+                && leadership.leaderSinceNanos() - lastReport.arrivedNanos()
                         <= MAX_INHERITED_TIMEOUTS * heartbeatTimeoutNanos
-                && GroupSnapshot.nanosSinceHeartbeat(lastReport, sinceNanos, nowNanos) >= heartbeatTimeoutNanos;
+                && isPrimaryLost(group, nowNanos);
+    }
+
+    /**
+     * True if the primary has been silent for the heartbeat timeout while every replica's heartbeats arrived. If that holds
+     * for masters in two sites, the links between the sites were up. One replica would not show that: each master may have
+     * heard a local one.
+     */
+    private boolean isPrimaryLost(Group group, long nowNanos) {
+        GroupTracker tracker = trackers.get(group.name());
+        ReceivedReport lastReport = lastReport(group.name(), group.primary());
+        if (tracker == null || lastReport == null || nowNanos - lastReport.arrivedNanos() < heartbeatTimeoutNanos) {
+            return false;
+        }
+        long sinceNanos = Math.max(listeningSinceNanos(), tracker.replicasHeardSinceNanos(group, nowNanos));
+        return nowNanos - sinceNanos >= heartbeatTimeoutNanos;
     }
 
     /** See {@link GroupSnapshot#primaryLostWithLeader}. */
     boolean isConfirmedLostWithLeader(Group group, long nowNanos) {
         return isLostWithLeader(group, nowNanos)
-                && massFailure.isConfirmed(new MemberName(group.name(), group.primary()));
+                && massFailure.isConfirmedLost(new MemberName(group.name(), group.primary()));
     }
 
     private long nanosSinceHeartbeat(String group, String member, long nowNanos) {
@@ -246,33 +259,31 @@ public final class LivenessTracker {
             }
         }
         boolean listenedLongEnough = nowNanos - listeningSinceNanos() >= heartbeatTimeoutNanos;
-        return new PeerLivenessReport(listenedLongEnough ? queried : reachable, reachable, reachableCount);
+        TreeSet<MemberName> lostPrimaries = new TreeSet<>();
+        for (MemberName name : queried) {
+            Group group = state.group(name.group());
+            if (group != null && group.primary().equals(name.member()) && isPrimaryLost(group, nowNanos)) {
+                lostPrimaries.add(name);
+            }
+        }
+        return new PeerLivenessReport(
+                listenedLongEnough ? queried : reachable, reachable, lostPrimaries, reachableCount);
     }
 
     /**
      * Records another master's liveness report.
      *
      * @param requestedNanos when the report was requested, on this master's clock
-     * @return the groups whose primary this report confirms as unreachable for the first time; evaluate them now
      */
-    public List<String> recordPeerReport(
-            String master, PeerLivenessReport livenessReport, long requestedNanos, long nowNanos) {
-        if (!leader || requestedNanos < leadership.leaderSinceNanos()) {
-            return List.of();
+    public void recordPeerReport(String master, PeerLivenessReport livenessReport, long requestedNanos, long nowNanos) {
+        if (leader && requestedNanos >= leadership.leaderSinceNanos()) {
+            massFailure.recordPeerReport(master, livenessReport, requestedNanos, nowNanos);
         }
-        List<MemberName> unconfirmed = livenessReport.queried().stream()
-                .filter(name -> isPrimary(name) && !massFailure.isConfirmed(name))
-                .toList();
-        massFailure.recordPeerReport(master, livenessReport, requestedNanos, nowNanos);
-        return unconfirmed.stream()
-                .filter(massFailure::isConfirmed)
-                .map(MemberName::group)
-                .toList();
     }
 
-    private boolean isPrimary(MemberName name) {
-        Group group = state.group(name.group());
-        return group != null && group.primary().equals(name.member());
+    /** See {@link MassFailureDetector#acceptConfirmations}. */
+    void acceptConfirmations() {
+        massFailure.acceptConfirmations();
     }
 
     /**

@@ -62,9 +62,6 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     /** Under sustained load, leases are still renewed after this many events. */
     private static final int MAX_EVENTS_PER_BATCH = 2_000;
 
-    /** A primary that was lost with the previous leader is replaced as soon as another master confirms the loss. */
-    private static final int NEW_LEADER_QUERIES_PER_TICK = 5;
-
     /** Sends a response to the agent that sent a heartbeat; must not block. */
     @FunctionalInterface
     public interface ReplyPath {
@@ -144,7 +141,6 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     private @Nullable ReplicatedLog log;
     private @Nullable PeerMasters peerMasters;
     private long nextTickNanos;
-    private long nextQueryNanos;
 
     /**
      * Set when applied entries may have freed a slot for a queued switch. All groups are then evaluated once per batch,
@@ -181,7 +177,6 @@ public final class MasterLoop implements LogListener, AutoCloseable {
         this.observer = observer;
         this.reads = new ReadQueue(ticker, observer::onReadsServed);
         this.nextTickNanos = ticker.nanos();
-        this.nextQueryNanos = nextTickNanos;
         this.thread = new Thread(this::run, "master-loop");
     }
 
@@ -415,18 +410,13 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                     sendResponses();
                     decideAll();
                     decideFleetChanges();
+                    queryPeers(now);
                     observer.onTick(arbiter, now);
                     arbiter.takeErrors()
                             .forEach((group, e) -> LOG.error(
                                     "cannot evaluate group {} from its members' reports; it will be retried",
                                     group,
                                     e));
-                }
-                if (now >= nextQueryNanos) {
-                    nextQueryNanos = arbiter.liveness().isNewLeader(now)
-                            ? now + TimeUnit.MILLISECONDS.toNanos(intervals.tickMillis()) / NEW_LEADER_QUERIES_PER_TICK
-                            : nextTickNanos;
-                    queryPeers(now);
                 }
                 reads.runSlice(inbox::isEmpty);
             } catch (InterruptedException e) {
@@ -443,7 +433,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
     }
 
     private void awaitWork() throws InterruptedException {
-        long next = Math.min(Math.min(nextTickNanos, nextQueryNanos), reads.nextNanos(nextTickNanos));
+        long next = Math.min(nextTickNanos, reads.nextNanos(nextTickNanos));
         for (long nanos : nextEvaluations.values()) {
             next = Math.min(next, nanos);
         }
@@ -486,7 +476,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                 due.add(group);
             }
         });
-        due.forEach(this::decide);
+        arbiter.inPriorityOrder(due).forEach(this::decide);
     }
 
     private void decideAll() {
@@ -532,9 +522,7 @@ public final class MasterLoop implements LogListener, AutoCloseable {
                     .whenComplete((livenessReport, failure) -> enqueue(() -> {
                         pendingQueries.remove(master);
                         if (failure == null) {
-                            arbiter.liveness()
-                                    .recordPeerReport(master, livenessReport, now, ticker.nanos())
-                                    .forEach(this::decide);
+                            arbiter.liveness().recordPeerReport(master, livenessReport, now, ticker.nanos());
                         }
                     }));
         }
@@ -658,6 +646,8 @@ public final class MasterLoop implements LogListener, AutoCloseable {
             responder.onLeaderStarted(term, ticker.nanos());
             LOG.info("leading in term {}", term);
             observer.onLeadershipChanged(true, term, appliedState);
+            // The failures reported during the election would otherwise be handled in the order of the next heartbeats.
+            decideAll();
         });
     }
 

@@ -29,10 +29,12 @@ class MassFailureTest extends TenGroupFixture {
         long requestedNanos = nanos();
         TreeSet<MemberName> unreachable = new TreeSet<>();
         agents.keySet().stream().filter(reachable.negate()).forEach(unreachable::add);
+        TreeSet<MemberName> lost = new TreeSet<>(unreachable);
+        lost.removeAll(peerReachable);
         arbiter.liveness()
                 .recordPeerReport(
                         master,
-                        new PeerLivenessReport(unreachable, new TreeSet<>(peerReachable), reachableCount),
+                        new PeerLivenessReport(unreachable, new TreeSet<>(peerReachable), lost, reachableCount),
                         requestedNanos,
                         nanos());
     }
@@ -74,11 +76,46 @@ class MassFailureTest extends TenGroupFixture {
         arbiter.onLeaderStarted(2, nanos());
         reportFromPeer("m2", Set.of(), 29);
         assertThat(advance(STEP_MILLIS)).as("m2 is in the leader's site").isEmpty();
+        arbiter.liveness().recordPeerReport("m3", reportWithGap(), nanos(), nanos());
+        assertThat(advance(STEP_MILLIS))
+                .as("m3 has missed the replicas' heartbeats too")
+                .isEmpty();
         reportFromPeer("m3", Set.of(), 29);
-        assertThat(explain(0)).contains("no heartbeat from a for 1100 ms");
-        advance(STEP_MILLIS);
         reportFromPeer("m2", Set.of(primary(0)), 30);
-        assertThat(explain(0)).contains("a is reachable");
+        assertThat(advance(STEP_MILLIS)).as("m2 reaches it").isEmpty();
+        reportFromPeer("m2", Set.of(), 29);
+        assertThat(explain(0)).contains("no heartbeat from a for 1300 ms");
+    }
+
+    private static PeerLivenessReport reportWithGap() {
+        return new PeerLivenessReport(new TreeSet<>(Set.of(primary(0))), new TreeSet<>(), new TreeSet<>(), 29);
+    }
+
+    @Test
+    void confirmationLeavesOtherMastersTimeToContradict() {
+        partitionNorth();
+        agents.values().forEach(ScenarioAgent::loseSource);
+        advance(TIMEOUT_MILLIS + 500);
+        reportFromPeer("m3", Set.of(), 12);
+        assertThat(arbiter.decide("g0", nanos(), nowMillis))
+                .as("a replica's heartbeat arrives first")
+                .isNull();
+        reportFromPeer("m2", Set.of(primary(0)), 13);
+        assertThat(advance(STEP_MILLIS)).containsExactly("g1", "g2");
+    }
+
+    @Test
+    void confirmedGroupsStartInPriorityOrder() {
+        apply(new PolicyEntries.PolicyChanged(
+                "g5", 1, new Policy(Durability.LOSSLESS, 0, 0, NoSyncReplicaPolicy.WAIT, 1), "ann", "orders", 0));
+        partitionNorth();
+        agents.values().forEach(ScenarioAgent::loseSource);
+        advance(TIMEOUT_MILLIS + 500);
+        reportFromPeer("m3", Set.of(), 12);
+        assertThat(arbiter.queuedSwitches()).isZero();
+        assertThat(arbiter.decide("g0", nanos(), nowMillis)).isNull();
+        assertThat(advance(STEP_MILLIS)).containsExactly("g5", "g0");
+        assertThat(arbiter.inPriorityOrder(List.of("g1", "g0", "g5"))).containsExactly("g5", "g0", "g1");
     }
 
     @Test

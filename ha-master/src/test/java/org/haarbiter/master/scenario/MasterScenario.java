@@ -39,6 +39,7 @@ import org.haarbiter.master.admin.AdminException;
 import org.haarbiter.master.admin.GroupSummaryCache;
 import org.haarbiter.master.admin.MasterInfo;
 import org.haarbiter.master.admin.Views;
+import org.haarbiter.master.codec.PeerLivenessCodec;
 import org.haarbiter.master.codec.StateCodec;
 import org.haarbiter.master.core.Arbiter;
 import org.haarbiter.master.core.observed.AdoptionMode;
@@ -47,6 +48,7 @@ import org.haarbiter.master.core.observed.FailoverCooldown;
 import org.haarbiter.master.core.observed.HookTimeouts;
 import org.haarbiter.master.core.observed.MassFailureSettings;
 import org.haarbiter.master.core.observed.PeerLivenessReport;
+import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.observed.QuorumLossPolicy;
 import org.haarbiter.master.core.observed.ReceivedReport;
 import org.haarbiter.master.core.observed.Timeouts;
@@ -437,10 +439,18 @@ final class MasterScenario {
         String name = masterName(line);
         Arbiter currentLeader = requireLeader(line);
         currentLeader.setMasters(new QuorumTopology("leader", new TreeMap<>(Map.of(name, ""))));
-        PeerLivenessReport report = Objects.requireNonNull(masters.get(name))
-                .liveness()
-                .livenessReport(currentLeader.liveness().membersToQuery(nanos()), nanos());
-        print("newly confirmed: " + currentLeader.liveness().recordPeerReport(name, report, nanos(), nanos()));
+        SortedSet<MemberName> queried = currentLeader.liveness().membersToQuery(nanos());
+        PeerLivenessReport sent =
+                Objects.requireNonNull(masters.get(name)).liveness().livenessReport(queried, nanos());
+        PeerLivenessReport report = PeerLivenessCodec.fromResponse(queried, PeerLivenessCodec.toResponse(sent));
+        print("unreachable: "
+                + report.queried().stream()
+                        .filter(m -> !report.reachable().contains(m))
+                        .map(MemberName::member)
+                        .toList()
+                + ", lost primaries: "
+                + report.lostPrimaries().stream().map(MemberName::member).toList());
+        currentLeader.liveness().recordPeerReport(name, report, nanos(), nanos());
     }
 
     private void depose() {

@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import org.haarbiter.master.core.observed.PeerLivenessReport.MemberName;
 import org.haarbiter.master.core.state.QuorumTopology;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,10 @@ public final class MassFailureDetector {
     private QuorumTopology masters;
     private SortedSet<String> inOtherSites;
     private final TreeMap<String, PeerResponse> responses = new TreeMap<>();
+
+    /** The responses at the last {@link #acceptConfirmations}. */
+    private final TreeMap<String, PeerResponse> accepted = new TreeMap<>();
+
     private SortedSet<MemberName> unreachable = Collections.emptySortedSet();
     private int reachableCount;
     private int unreachablePrimaries;
@@ -41,6 +46,7 @@ public final class MassFailureDetector {
     /** Discards the liveness reports of an earlier term or an earlier mass failure. */
     public void reset() {
         responses.clear();
+        accepted.clear();
         suspectedSinceNanos = Long.MAX_VALUE;
     }
 
@@ -87,15 +93,35 @@ public final class MassFailureDetector {
         }
     }
 
-    /** True if a master in another site has reported the member as unreachable, and no master reaches it. */
-    public boolean isConfirmed(MemberName member) {
+    /**
+     * Lets the confirmations received so far count. Called before all groups are evaluated, normally one tick after the query.
+     * The other masters thus have time to contradict, and the confirmed groups fail over in priority order.
+     */
+    public void acceptConfirmations() {
+        accepted.clear();
+        accepted.putAll(responses);
+    }
+
+    /** True if a master in another site has the primary among its {@link PeerLivenessReport#lostPrimaries}, and none reaches it. */
+    public boolean isConfirmedLost(MemberName primary) {
+        return isConfirmed(primary, PeerLivenessReport::lostPrimaries);
+    }
+
+    private boolean isConfirmed(MemberName member) {
+        return isConfirmed(member, PeerLivenessReport::queried);
+    }
+
+    private boolean isConfirmed(MemberName member, Function<PeerLivenessReport, SortedSet<MemberName>> covered) {
         boolean confirmed = false;
         for (Map.Entry<String, PeerResponse> entry : responses.entrySet()) {
-            PeerLivenessReport report = entry.getValue().livenessReport();
-            if (report.reachable().contains(member)) {
+            if (entry.getValue().livenessReport().reachable().contains(member)) {
                 return false;
             }
-            confirmed |= report.queried().contains(member) && inOtherSites.contains(entry.getKey());
+            PeerResponse response = accepted.get(entry.getKey());
+            confirmed |= response != null
+                    && inOtherSites.contains(entry.getKey())
+                    && covered.apply(response.livenessReport()).contains(member)
+                    && !response.livenessReport().reachable().contains(member);
         }
         return confirmed;
     }

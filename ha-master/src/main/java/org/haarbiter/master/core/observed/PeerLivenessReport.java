@@ -10,14 +10,20 @@ import java.util.TreeSet;
  * @param queried the queried members that the report covers. A master that has only just started listening covers only
  *     the members that it reaches
  * @param reachable the queried members that the master reaches
+ * @param lostPrimaries the queried primaries that timed out while the master received every replica's heartbeats without a gap
  * @param reachableCount the total number of members of adopted groups that the master reaches
  */
-public record PeerLivenessReport(SortedSet<MemberName> queried, SortedSet<MemberName> reachable, int reachableCount) {
+public record PeerLivenessReport(
+        SortedSet<MemberName> queried,
+        SortedSet<MemberName> reachable,
+        SortedSet<MemberName> lostPrimaries,
+        int reachableCount) {
 
     /** Copies the sets. */
     public PeerLivenessReport {
         queried = Collections.unmodifiableSortedSet(new TreeSet<>(queried));
         reachable = Collections.unmodifiableSortedSet(new TreeSet<>(reachable));
+        lostPrimaries = Collections.unmodifiableSortedSet(new TreeSet<>(lostPrimaries));
     }
 
     /** A member of a group. Ordered by group, then by member. */
