@@ -12,7 +12,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
-import org.haarbiter.common.api.StatusView;
+import org.haarbiter.common.api.MastersView;
 import org.haarbiter.testkit.ChildProcess;
 import org.haarbiter.testkit.Host;
 import org.haarbiter.testkit.cluster.Distribution;
@@ -121,7 +121,7 @@ public final class MastersBench implements Callable<Integer> {
         }
         cluster.master(masters.get(0)).start();
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
-        while (cluster.api().localStatus(cluster.masters().adminAddress(masters.get(0))) == null) {
+        while (cluster.api().localMasters(cluster.masters().adminAddress(masters.get(0))) == null) {
             pauseOrTimeOut(POLL_NANOS, deadline, masters.get(0) + " responses");
         }
         long startNanos = System.nanoTime();
@@ -138,8 +138,8 @@ public final class MastersBench implements Callable<Integer> {
         long deadline = System.nanoTime() + TIMEOUT.toNanos();
         while (true) {
             for (String master : masters) {
-                StatusView status = cluster.api().localStatus(cluster.masters().adminAddress(master));
-                if (status != null && status.leader().equals(master)) {
+                MastersView view = cluster.api().localMasters(cluster.masters().adminAddress(master));
+                if (view != null && view.leader().equals(master)) {
                     return (System.nanoTime() - sinceNanos) / 1e6;
                 }
             }
@@ -164,12 +164,12 @@ public final class MastersBench implements Callable<Integer> {
     private static @Nullable Leadership leadership(TestCluster cluster) {
         Leadership agreed = null;
         for (String master : cluster.masters().names()) {
-            StatusView status = cluster.api().localStatus(cluster.masters().adminAddress(master));
-            if (status == null || status.leader().isEmpty()) {
+            MastersView view = cluster.api().localMasters(cluster.masters().adminAddress(master));
+            if (view == null || view.leader().isEmpty()) {
                 return null;
             }
-            if (status.leader().equals(master)) {
-                agreed = new Leadership(master, status.term());
+            if (view.leader().equals(master)) {
+                agreed = new Leadership(master, view.term());
             }
         }
         return agreed;

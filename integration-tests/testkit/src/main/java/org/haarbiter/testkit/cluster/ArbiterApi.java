@@ -21,6 +21,7 @@ import org.haarbiter.common.api.AuditLogView;
 import org.haarbiter.common.api.CommandResult;
 import org.haarbiter.common.api.EventView;
 import org.haarbiter.common.api.GroupView;
+import org.haarbiter.common.api.MastersView;
 import org.haarbiter.common.api.MemberView;
 import org.haarbiter.common.api.StatusView;
 import org.haarbiter.common.api.SwitchView;
@@ -206,8 +207,17 @@ public final class ArbiterApi {
 
     /** Returns one master's local status, whether or not it is the leader, or null if it does not respond. */
     public @Nullable StatusView localStatus(HostPort admin) {
+        return getLocal(admin, "/v1/status", StatusView.class);
+    }
+
+    /** Returns one master's view of the quorum, or null if it does not respond. Unlike the status, it is not cached for a second. */
+    public @Nullable MastersView localMasters(HostPort admin) {
+        return getLocal(admin, "/v1/masters", MastersView.class);
+    }
+
+    private <T> @Nullable T getLocal(HostPort admin, String path, Class<T> type) {
         try {
-            return host.call(() -> get(admin, "/v1/status?local=true", StatusView.class));
+            return host.call(() -> get(admin, path + "?local=true", type));
         } catch (IOException e) {
             lastError = e;
             return null;
