@@ -75,14 +75,15 @@ class MassFailureTest extends TenGroupFixture {
         advance(TIMEOUT_MILLIS);
         arbiter.onLeaderStarted(2, nanos());
         reportFromPeer("m2", Set.of(), 29);
-        assertThat(advance(STEP_MILLIS)).as("m2 is in the leader's site").isEmpty();
+        advance(STEP_MILLIS);
+        assertThat(explain(0)).as("m2 is in the leader's site").contains("a is reachable");
         arbiter.liveness().recordPeerReport("m3", reportWithGap(), nanos(), nanos());
-        assertThat(advance(STEP_MILLIS))
-                .as("m3 has missed the replicas' heartbeats too")
-                .isEmpty();
+        advance(STEP_MILLIS);
+        assertThat(explain(0)).as("m3 has missed the replicas' heartbeats too").contains("a is reachable");
         reportFromPeer("m3", Set.of(), 29);
         reportFromPeer("m2", Set.of(primary(0)), 30);
-        assertThat(advance(STEP_MILLIS)).as("m2 reaches it").isEmpty();
+        advance(STEP_MILLIS);
+        assertThat(explain(0)).as("m2 reaches it").contains("a is reachable");
         reportFromPeer("m2", Set.of(), 29);
         assertThat(explain(0)).contains("no heartbeat from a for 1300 ms");
     }
