@@ -519,11 +519,12 @@ final class MemberProblemFinder {
 
     private @Nullable Position beyondPrimary(ReceivedReport lastReport) {
         ReceivedReport primaryReport = group == null ? null : reports.get(group.primary());
-        if (primaryReport == null
+        if (group == null
+                || primaryReport == null
                 || primaryReport.report().positionKind() != lastReport.report().positionKind()) {
             return null;
         }
-        return lastReport.errantRelativeTo(primaryReport);
+        return lastReport.errantRelativeTo(primaryReport, group);
     }
 
     /**

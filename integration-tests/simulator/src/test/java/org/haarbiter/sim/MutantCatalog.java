@@ -375,7 +375,7 @@ final class MutantCatalog {
             mutant(
                     "a member with errant transactions joins",
                     master("rules/MembershipRules"),
-                    "if (!lastReport.errantRelativeTo(primary).isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {",
+                    "if (!errant.isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {",
                     "if (group.epoch() < 0) {",
                     12_000),
             mutant(

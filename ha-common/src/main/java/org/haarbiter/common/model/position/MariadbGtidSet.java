@@ -168,6 +168,21 @@ public final class MariadbGtidSet implements Position {
         return new MariadbGtidSet(guaranteed);
     }
 
+    /** For each domain and server that both positions have, the older GTID of the two. */
+    @Override
+    public MariadbGtidSet intersect(Position other) {
+        MariadbGtidSet otherSet = cast(other);
+        TreeMap<Long, TreeMap<Long, Long>> common = new TreeMap<>();
+        sequences.forEach((domain, servers) -> servers.forEach((server, sequence) -> {
+            Long otherSequence =
+                    otherSet.sequences.getOrDefault(domain, new TreeMap<>()).get(server);
+            if (otherSequence != null) {
+                common.computeIfAbsent(domain, d -> new TreeMap<>()).put(server, Math.min(sequence, otherSequence));
+            }
+        }));
+        return new MariadbGtidSet(common);
+    }
+
     private static MariadbGtidSet cast(Position other) {
         if (other instanceof MariadbGtidSet otherSet) {
             return otherSet;

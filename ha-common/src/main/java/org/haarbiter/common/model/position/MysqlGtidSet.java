@@ -217,6 +217,11 @@ public final class MysqlGtidSet implements Position {
     }
 
     @Override
+    public MysqlGtidSet intersect(Position other) {
+        return minus(minus(other));
+    }
+
+    @Override
     public MysqlGtidSet lostIn(Position later) {
         return minus(later);
     }

@@ -90,6 +90,15 @@ public sealed interface Position permits MysqlGtidSet, MariadbGtidSet, Replicati
         return this;
     }
 
+    /**
+     * The part of this history that the other has too, judged by transaction IDs. Only GTID sets can express it.
+     *
+     * @throws IllegalArgumentException if either is not a GTID set, or the other is of a different kind
+     */
+    default Position intersect(Position other) {
+        throw new IllegalArgumentException("cannot intersect '" + this + "' (must be a GTID set)");
+    }
+
     /** Whether the history is empty. */
     boolean isEmpty();
 

@@ -329,8 +329,7 @@ final class MemberCommands {
             GroupSnapshot snapshot, Group group, ReceivedReport lastReport) {
         TreeMap<String, String> evidence = new TreeMap<>();
         ReceivedReport primary = snapshot.reportOf(group.primary());
-        var errant =
-                primary == null ? lastReport.received() : lastReport.received().minus(primary.received());
+        var errant = primary == null ? lastReport.received() : lastReport.errantRelativeTo(primary, group);
         if (lastReport.report().rebuilding()) {
             evidence.put(
                     "errant_acknowledged",

@@ -83,6 +83,17 @@ public record ReceivedReport(
         return extra.isEmpty() ? applied.conflictsWith(primary.applied) : extra;
     }
 
+    /** As {@link #errantRelativeTo(ReceivedReport)}, including transactions whose GTIDs the group may have reused since it left this member behind. */
+    public Position errantRelativeTo(ReceivedReport primary, Group group) {
+        Position fork = group.reusedBeyond(report.member());
+        if (fork == null || report.positionKind() != group.positionKind()) {
+            return errantRelativeTo(primary);
+        }
+        Position shared = fork.intersect(primary.received);
+        Position extra = received.minus(shared);
+        return extra.isEmpty() ? applied.conflictsWith(shared) : extra;
+    }
+
     /** The Redis Cluster status that arrived last among these reports; null if none has one. */
     public static @Nullable ShardStatus latestShardStatus(Stream<ReceivedReport> reports) {
         return reports.filter(lastReport -> lastReport.report().server().shard() != null)

@@ -282,7 +282,9 @@ public final class AdoptionRule {
             }
             if (!root.received().covers(lastReport.received()) && !root.report().writable()) {
                 return new Block(
-                        "not adopted: " + MembershipRules.errantTransactions(lastReport, root),
+                        "not adopted: "
+                                + MembershipRules.errantTransactions(
+                                        lastReport.errantRelativeTo(root), lastReport, root),
                         Remedy.manualAdoption(
                                 snapshot, " --accept-data-loss", "To adopt the group without those writes"));
             }

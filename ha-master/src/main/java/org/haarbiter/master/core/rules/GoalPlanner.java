@@ -14,6 +14,7 @@ import org.haarbiter.common.model.PeerList;
 import org.haarbiter.common.model.ServerState;
 import org.haarbiter.common.model.ServerVersion;
 import org.haarbiter.common.model.TargetRole;
+import org.haarbiter.common.model.position.Position;
 import org.haarbiter.common.model.position.PositionKind;
 import org.haarbiter.master.core.observed.GroupSnapshot;
 import org.haarbiter.master.core.observed.PositionHistory;
@@ -172,7 +173,7 @@ public final class GoalPlanner {
                             0,
                             0,
                             false,
-                            primary.report().received(),
+                            rebuildPosition(group, lastReport, primary),
                             PeerList.NONE,
                             "it is being rebuilt from " + donor.name())
                     .withRebuildLimit(automatic == null ? 0 : automatic.maxMibPerSecond());
@@ -236,6 +237,19 @@ public final class GoalPlanner {
                                 : null,
                         primaryToProbe(group, primary),
                         "replica of " + source(group, member).name());
+    }
+
+    /**
+     * The position beyond which a member's transactions are saved before its rebuild. It excludes reused GTIDs while the member's logs have
+     * them. A rebuilt server's logs start after the fork, and its agent needs the full position to see that the rebuild is complete.
+     */
+    private static String rebuildPosition(Group group, ReceivedReport lastReport, ReceivedReport primary) {
+        Position fork = group.reusedBeyond(lastReport.report().member());
+        return fork != null
+                        && lastReport.report().positionKind() == group.positionKind()
+                        && fork.covers(lastReport.purged())
+                ? fork.intersect(primary.received()).toString()
+                : primary.report().received();
     }
 
     /**

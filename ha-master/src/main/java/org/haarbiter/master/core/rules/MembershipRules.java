@@ -268,8 +268,12 @@ final class MembershipRules {
                 waitReason = report.member() + " is not fenced and sealed yet, so its position is not final";
                 continue;
             }
-            if (!lastReport.errantRelativeTo(primary).isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {
-                waitReason = errantTransactions(lastReport, primary);
+            // A member that has a donor and gets this far has been rebuilt, so its data is from after any fork.
+            Position errant = loggedMember != null && loggedMember.donor() != null
+                    ? lastReport.errantRelativeTo(primary)
+                    : lastReport.errantRelativeTo(primary, group);
+            if (!errant.isEmpty() && !hasOnlyLocalWrites(group, lastReport, primary)) {
+                waitReason = errantTransactions(errant, lastReport, primary);
                 continue;
             }
             if (lastReport.missesPurgedFrom(primary)) {
@@ -389,7 +393,7 @@ final class MembershipRules {
                     && lastReport.report().sealedEpoch() == group.epoch()
                     && !primary.received().covers(lastReport.received())
                     && !donors.isEmpty()) {
-                String reason = errantTransactions(lastReport, primary);
+                String reason = errantTransactions(lastReport.errantRelativeTo(primary), lastReport, primary);
                 return new Fire(
                         new RebuildStarted(
                                 group.name(),
@@ -408,9 +412,9 @@ final class MembershipRules {
         return new Skip("no member has transactions that " + group.primary() + " is missing");
     }
 
-    static String errantTransactions(ReceivedReport holder, ReceivedReport other) {
+    static String errantTransactions(Position errant, ReceivedReport holder, ReceivedReport other) {
         return holder.report().member() + " has errant transactions "
-                + holder.errantRelativeTo(other).abbreviated() + ", which "
+                + errant.abbreviated() + ", which "
                 + other.report().member() + " is missing";
     }
 }

@@ -114,8 +114,9 @@ public final class RebuildRules {
         if (lastReport.report().rebuilding()) {
             return "the data of " + member.name() + " is incomplete";
         }
-        if (!lastReport.errantRelativeTo(primary).isEmpty()) {
-            return MembershipRules.errantTransactions(lastReport, primary);
+        Position errant = lastReport.errantRelativeTo(primary, snapshot.adopted());
+        if (!errant.isEmpty()) {
+            return MembershipRules.errantTransactions(errant, lastReport, primary);
         }
         return lastReport.missesPurgedFrom(primary)
                 ? member.name() + " is missing transactions that "
@@ -148,7 +149,8 @@ public final class RebuildRules {
         if (report.rebuilding()) {
             return member.autoRebuild() == null ? "its position does not identify its data" : null;
         }
-        boolean mayHaveMore = !lastReport.errantRelativeTo(primary).isEmpty() || lastReport.lostAppliedTransactions();
+        boolean mayHaveMore =
+                !lastReport.errantRelativeTo(primary, group).isEmpty() || lastReport.lostAppliedTransactions();
         return mayHaveMore && group.history().writerHistory().unproved().contains(member.name())
                 ? "it may have the only copy of acknowledged writes, because the group left it behind without a lossless proof"
                 : null;

@@ -552,6 +552,12 @@ public record Group(
         });
     }
 
+    /** The position beyond which this member's GTIDs may have been reused for other transactions; null if none has. See {@link Fork}. */
+    public @Nullable Position reusedBeyond(String member) {
+        Fork fork = history.writerHistory().forks().get(member);
+        return fork != null && fork.reused() ? positionKind.parse(fork.position()) : null;
+    }
+
     /** The part of a member's history that may have been confirmed to clients. */
     public Position committedPart(Position position) {
         return history.writerHistory().isKnown()

@@ -11,6 +11,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.position.Position;
 import org.jspecify.annotations.Nullable;
 
 /** The log entries of failovers and switchovers. */
@@ -426,15 +427,19 @@ public final class SwitchEntries {
                 next = next.withMember(current.primaryMember().withStatus(MembershipStatus.OUT_OF_SYNC));
                 next = next.withMember(next.member(candidate).withStatus(MembershipStatus.IN_SYNC));
             }
-            String minPosition = current.committedPart(current.positionKind().parse(targetPosition))
-                    .toString();
+            Position target = current.positionKind().parse(targetPosition);
+            String minPosition = current.committedPart(target).toString();
+            WriterHistory history = next.history().writerHistory();
+            if (current.positionKind().gtidBased()) {
+                history = history.withForks(diverged, candidate, writerId, target, current.positionKind());
+            }
             next = next.withPrimary(
                             candidate,
                             instance,
                             current.requiredAcks(),
                             minPosition,
                             new Phase.Promoting(targetPosition))
-                    .withWriterHistory(next.history().writerHistory().withCandidate(writerId, diverged));
+                    .withWriterHistory(history.withCandidate(writerId, diverged));
             // The new primary has no peer list yet, so it cannot get a peer lease at this epoch until the log records
             // one.
             next = next.withRequiredAcks(next.initialAcks())

@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import org.haarbiter.common.model.position.Position;
+import org.haarbiter.common.model.position.PositionKind;
 
 /**
  * The servers that may have written a group's history. The next primary does not need transactions that cannot have
@@ -19,19 +22,25 @@ import java.util.TreeSet;
  *     diverged
  * @param unproved the members that the group left behind without a lossless proof. Their errant transactions may be
  *     acknowledged writes
+ * @param forks by member, from the switch that left it behind until it rejoins or is selected, also if it is removed meanwhile
  */
 public record WriterHistory(
-        List<String> writers, String lastWritable, SortedSet<String> diverged, SortedSet<String> unproved) {
+        List<String> writers,
+        String lastWritable,
+        SortedSet<String> diverged,
+        SortedSet<String> unproved,
+        SortedMap<String, Fork> forks) {
 
     /** A history with unknown writers, in which every transaction counts as confirmed. */
-    public static final WriterHistory UNKNOWN =
-            new WriterHistory(List.of(""), "", Collections.emptySortedSet(), Collections.emptySortedSet());
+    public static final WriterHistory UNKNOWN = new WriterHistory(
+            List.of(""), "", Collections.emptySortedSet(), Collections.emptySortedSet(), Collections.emptySortedMap());
 
     /** Copies the collections. */
     public WriterHistory {
         writers = List.copyOf(writers);
         diverged = Collections.unmodifiableSortedSet(new TreeSet<>(diverged));
         unproved = Collections.unmodifiableSortedSet(new TreeSet<>(unproved));
+        forks = Collections.unmodifiableSortedMap(new TreeMap<>(forks));
     }
 
     /** The history of a newly adopted group. Out-of-sync members may have diverged long before. */
@@ -45,7 +54,7 @@ public record WriterHistory(
                 diverged.add(member.name());
             }
         }
-        return new WriterHistory(List.of(writer), primary, diverged, diverged);
+        return new WriterHistory(List.of(writer), primary, diverged, diverged, new TreeMap<>());
     }
 
     /**
@@ -53,7 +62,7 @@ public record WriterHistory(
      * selected.
      */
     WriterHistory withActiveWriter(String member) {
-        return new WriterHistory(newestWriter(), member, diverged, unproved);
+        return new WriterHistory(newestWriter(), member, diverged, unproved, forks);
     }
 
     /** The last of the {@link #writers}, if there is one. */
@@ -68,12 +77,27 @@ public record WriterHistory(
         all.add(writer);
         TreeSet<String> stillUnproved = new TreeSet<>(unproved);
         stillUnproved.retainAll(newDiverged);
-        return new WriterHistory(all, lastWritable, newDiverged, stillUnproved);
+        return new WriterHistory(all, lastWritable, newDiverged, stillUnproved, forks);
+    }
+
+    /**
+     * Records a fork for each member that a switch leaves behind, and updates the earlier ones. Call before {@link #withCandidate}.
+     *
+     * @param writer the candidate's server ID
+     * @param target the candidate's position, a GTID set
+     */
+    WriterHistory withForks(
+            Set<String> leftBehind, String candidate, String writer, Position target, PositionKind kind) {
+        TreeMap<String, Fork> updated = new TreeMap<>(forks);
+        updated.remove(candidate);
+        leftBehind.forEach(member -> updated.putIfAbsent(member, new Fork(target.toString(), writers, false)));
+        updated.replaceAll((member, fork) -> fork.withCandidate(writer, target, kind));
+        return new WriterHistory(writers, lastWritable, diverged, unproved, updated);
     }
 
     /** The history during a switch that may lose acknowledged writes. Its candidate selection clears the compatible members. */
     WriterHistory withoutProof(Set<String> members) {
-        return new WriterHistory(writers, lastWritable, diverged, new TreeSet<>(members));
+        return new WriterHistory(writers, lastWritable, diverged, new TreeSet<>(members), forks);
     }
 
     WriterHistory withJoined(String member) {
@@ -81,7 +105,9 @@ public record WriterHistory(
         remaining.remove(member);
         TreeSet<String> stillUnproved = new TreeSet<>(unproved);
         stillUnproved.remove(member);
-        return new WriterHistory(writers, lastWritable, remaining, stillUnproved);
+        TreeMap<String, Fork> remainingForks = new TreeMap<>(forks);
+        remainingForks.remove(member);
+        return new WriterHistory(writers, lastWritable, remaining, stillUnproved, remainingForks);
     }
 
     /** True if all writers are known. Transactions from other servers were then not confirmed to any client. */
